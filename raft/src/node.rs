@@ -436,6 +436,34 @@ impl Node {
         erase::erase(&shared, &rows, references.map(|references| references.scope)).await
     }
 
+    /// Applies the rest of the log of a group that is not open, without asking any other member. Entries that
+    /// were never committed take effect too, so the group must not be opened again. A command that fails ends
+    /// the work, and later entries are left out.
+    ///
+    /// # Errors
+    /// [`Error::AlreadyOpen`], or a fatal error if the log is corrupt or the store fails.
+    #[crate::boxed]
+    pub async fn apply_whole_log(&self, group: GroupId, machine: Box<dyn Machine>) -> Result<(), Error> {
+        if self.groups.lock().contains_key(&group) {
+            return Err(Error::AlreadyOpen { group });
+        }
+        let (alive, _gone) = Alive::new();
+        let generations = Arc::clone(&self.client.generations);
+        let (shared, _log) = Shared::open(&self.store, group, &self.settings, alive.clone(), generations)?;
+        StateMachine::open(shared, machine, self.settings.snapshots.clone(), alive)?.apply_whole_log().await
+    }
+
+    /// Deletes the log and the snapshot files of a group that is not open, and never will be again. With
+    /// `machine`, its rows are deleted too. This call blocks.
+    ///
+    /// # Errors
+    /// If the store fails, or the log is corrupt.
+    pub fn discard(&self, group: GroupId, machine: Option<&dyn Machine>) -> Result<(), Error> {
+        let ranges = machine.map(Machine::ranges).unwrap_or_default();
+        crate::snapshot::remove_older(&self.settings.snapshots, group, std::path::Path::new(""));
+        crate::recovery::replace(&self.store, None, group, &ranges, machine.and_then(Machine::references))
+    }
+
     /// Transfers the leadership of all groups to caught-up voters, and waits at most `within`. Call
     /// this before shutdown to avoid an election timeout.
     #[crate::boxed]

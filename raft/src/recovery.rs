@@ -1,10 +1,12 @@
-//! Rewrites the logs of a stopped node, so that it continues alone after the other members are lost.
+//! Rewrites the logs of a node, so that it continues alone after the other members are lost.
 //!
 //! This gives up Raft's guarantees: entries that only the others had are lost, and entries that were
-//! never committed take effect. No group may be open on the store. Every function can be repeated.
+//! never committed take effect. The groups that a function concerns must not be open. Every function can
+//! be repeated.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::path::Path;
 
 use estafette_storage::{Batch, BlobHash, Direction, Family, FormerCounts, Mark, NewBlob, Read, Store};
 
@@ -17,6 +19,9 @@ use crate::{GroupId, NodeId, References};
 
 /// The size of one write of copied rows.
 const COPY_BYTES: usize = 256 * 1024;
+/// More terms and entries than any other member can have beyond those of a survivor.
+const TERM_JUMP: u64 = 1 << 24;
+const INDEX_JUMP: u64 = 1 << 32;
 
 /// What a store holds of one group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -141,16 +146,73 @@ pub fn replace(
 /// # Errors
 /// If the store fails.
 pub fn start_log(store: &Store, group: GroupId, id: NodeId, time_ms: u64) -> Result<(), Error> {
-    let last = codec::log_id(1, id.0, 1);
+    start_log_among(store, group, id, &[], time_ms)
+}
+
+/// Like [`start_log`], with `others` as further voters, which must have no log of the group. Only `id` can
+/// then be elected, and nothing is committed until a majority has its snapshot.
+///
+/// # Errors
+/// If the store fails.
+pub fn start_log_among(
+    store: &Store,
+    group: GroupId,
+    id: NodeId,
+    others: &[NodeId],
+    time_ms: u64,
+) -> Result<(), Error> {
     let mut batch = Batch::new();
-    let members = Membership::new_with_defaults(vec![BTreeSet::from([id.0])], []);
+    let voters = others.iter().chain([&id]).map(|node| node.0).collect();
+    put_purged_log(&mut batch, group, (1, id, 1), voters, time_ms);
+    commit(store, batch, Vec::new())
+}
+
+/// Replaces the log of a group without blobs by an empty one, whose only member is `id`. All entries must
+/// have been applied. The term and the index jump far ahead, so that any former member that is added again
+/// takes a snapshot in place of all that it has. `snapshots` is the folder of the snapshot files.
+///
+/// # Errors
+/// If the store fails, or the log is corrupt.
+pub fn restart_log(store: &Store, group: GroupId, id: NodeId, snapshots: &Path) -> Result<(), Error> {
+    let found = LogBounds::read(store, group)?;
+    let term = found.vote.map(|vote| vote.leader_id.term).max(found.last.map(|last| last.leader_id.term));
+    let term = term.unwrap_or(0).saturating_add(TERM_JUMP);
+    let index = found.last.map_or(0, |last| last.index).saturating_add(INDEX_JUMP);
+    let time_ms = applied(store, group)?.time_ms;
+    crate::snapshot::remove_older(snapshots, group, Path::new(""));
+    let mut batch = Batch::new();
+    batch.delete_range(Family::RaftLog, keys::entries(group, 0, None));
+    batch.delete_range(Family::RaftMeta, keys::metas(group));
+    put_purged_log(&mut batch, group, (term, id, index), BTreeSet::from([id.0]), time_ms);
+    commit(store, batch, Vec::new())
+}
+
+/// Writes the metadata of a log whose last entry, of a term, a leader and an index, is applied and purged.
+fn put_purged_log(
+    batch: &mut Batch,
+    group: GroupId,
+    (term, id, index): (u64, NodeId, u64),
+    voters: BTreeSet<u64>,
+    time_ms: u64,
+) {
+    let last = codec::log_id(term, id.0, index);
+    let members = Membership::new_with_defaults(vec![voters], []);
     let applied =
         Applied { log_id: Some(last), membership: StoredMembership::new(Some(last), members), time_ms };
+    let vote = Vote::new(term.saturating_add(1), id.0);
     batch.put(Family::RaftMeta, keys::NODE, codec::encode_node(id.0));
     batch.put(Family::RaftMeta, keys::meta(group, Meta::Applied), codec::encode_applied(&applied));
     batch.put(Family::RaftMeta, keys::meta(group, Meta::Purged), codec::encode_log_id(&last));
-    batch.put(Family::RaftMeta, keys::meta(group, Meta::Vote), codec::encode_vote(&Vote::new(2, id.0)));
-    commit(store, batch, Vec::new())
+    batch.put(Family::RaftMeta, keys::meta(group, Meta::Vote), codec::encode_vote(&vote));
+}
+
+/// Counts the references to blobs anew, after the rows of a group were changed outside its log. The blobs
+/// that the store lacks are recorded as missing.
+///
+/// # Errors
+/// If the store fails, or a row is corrupt.
+pub fn count_references(store: &Store, group: GroupId, references: Option<References>) -> Result<(), Error> {
+    crate::snapshot::replace_references(store, group, FormerCounts::Any, references)
 }
 
 /// Gives the store to the node `id`, and makes that node the only member of every group that has a

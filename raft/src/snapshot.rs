@@ -190,7 +190,7 @@ fn sync_folder(folder: &Path) -> io::Result<()> {
 }
 
 /// Removes the group's other snapshots. A failed removal is retried with the next snapshot.
-fn remove_older(folder: &Path, group: GroupId, keep: &Path) {
+pub(crate) fn remove_older(folder: &Path, group: GroupId, keep: &Path) {
     let prefix = format!("{group}-");
     for file in fs::read_dir(folder).into_iter().flatten().flatten() {
         let name = file.file_name();

@@ -103,3 +103,25 @@ test('a purged account returns after a dry run, and its scheduled message is hel
   await after.getByText('Held after a restore').nth(1).waitFor();
   await screenshot(after, 'backups-held');
 }, 120_000);
+
+// This replaces the server, so it comes last.
+test('the page shows a drill, and the progress of a restore', async () => {
+  await site.cli('backup', 'create');
+  await site.cli('backup', 'drill');
+  const before = await site.signIn('operator', '/operator/backups');
+  await before.getByText('Messages compared').waitFor();
+  await screenshot(before, 'backups-drill');
+  await before.close();
+
+  const [node] = site.nodes;
+  await node.kill();
+  rmSync(node.data, { recursive: true });
+  await node.cli('backup', 'restore', '--all', '--nodes', '3', '--config', node.config);
+  await node.start();
+  const page = await site.signIn('operator', '/operator/backups');
+  await page.getByText('1 of 3 have joined').waitFor();
+  await axe(page);
+  await screenshot(page, 'backups-restoring');
+  await node.cli('backup', 'continue', '--nodes', '1');
+  await page.getByText('is being restored').waitFor({ state: 'detached' });
+}, 120_000);

@@ -113,6 +113,24 @@ impl Status {
         spared.count() * 2 > voters.len()
     }
 
+    /// Lists the shards that have only one voter outside the nodes `lost`, each with that voter.
+    pub(crate) fn sole_survivors(&self, lost: &[Number]) -> Vec<(u64, Number)> {
+        let sole = |group: &Group| {
+            let voters = group.voters().into_iter().filter_map(|id| self.number(id));
+            match Vec::from_iter(voters.filter(|node| !lost.contains(node))).as_slice() {
+                [survivor] => Some((group.shard?, *survivor)),
+                _ => None,
+            }
+        };
+        self.groups.iter().filter_map(sole).collect()
+    }
+
+    /// Whether a node has all entries of the leader of a shard.
+    pub(crate) fn is_level(&self, shard: u64, number: Number) -> bool {
+        let is_it = |replica: &Replica| Some(replica.node) == self.id(number) && replica.lag == Some(0);
+        self.of_shard(shard).is_some_and(|group| group.members.iter().any(is_it))
+    }
+
     /// Returns the names of the groups that have lost the leader they had `before`. A return to the
     /// preferred leader does not count, because it may follow from an earlier fault.
     pub(crate) fn displaced_leaders(&self, before: &Status) -> Vec<String> {
@@ -328,6 +346,21 @@ pub(crate) async fn recover(member: &mut Member, random: &mut Random) -> Result<
         .arg("--config")
         .arg(&joining.config);
     finish(command, MOVE_WAIT).await.map(drop).map_err(finding("recover"))
+}
+
+/// Restores the directory into a stopped, empty node, for a cluster of `nodes`. `location` names the repository.
+pub(crate) async fn restore(
+    member: &mut Member,
+    location: &[&str],
+    nodes: usize,
+    random: &mut Random,
+) -> Result<(), Stop> {
+    let joining = member.command(random)?;
+    let mut command = Command::from(joining.command);
+    command.args(["backup", "restore", "--all", "--nodes", &nodes.to_string()]).args(location);
+    command.arg("--data").arg(&joining.data).arg("--config").arg(&joining.config);
+    let failed = |output| Finding::Command { command: "estafette backup restore".to_owned(), output };
+    Ok(finish(command, MOVE_WAIT).await.map(drop).map_err(failed)?)
 }
 
 /// Joins a stopped node with an empty data directory to the cluster.

@@ -153,7 +153,7 @@ fn apply(from: Number, ways: &[Way]) -> Result<(), ChaosError> {
 fn rules(ways: &[Way]) -> String {
     let mut rules = String::from("table ip chaos {}\ndelete table ip chaos\n");
     rules.push_str("table ip chaos {\nchain out {\ntype filter hook output priority 0;\n");
-    for (to, way) in ways.iter().enumerate().skip(1) {
+    for (to, way) in ways.iter().enumerate() {
         let addresses = format!("ip daddr {{ {}, {}, {} }}", own(to), front(to), behind(to));
         if way.cut {
             let _ = writeln!(rules, "{addresses} drop");

@@ -73,6 +73,10 @@ impl Order {
             Fault::value_variants().iter().copied().filter(|fault| can_recover || *fault != Fault::Recover);
         let can_split = self.nodes >= super::faults::cut::PARTIAL_NODES_MIN;
         let all = all.filter(|fault| can_split || *fault != Fault::CutPartial);
+        let can_lose_shard = self.nodes >= super::faults::restore::SHARD_LOSS_NODES_MIN;
+        let all = all.filter(|fault| can_lose_shard || *fault != Fault::ShardLoss);
+        // A restored cluster changes no cold packs until an operator takes them over.
+        let all = all.filter(|fault| !self.cold_tier || *fault != Fault::Restore);
         let all = all.filter(|fault| self.cold_tier || !fault.is_cold());
         let possible: Vec<Fault> = all.filter(|fault| self.nodes > 1 || !fault.needs_others()).collect();
         let mut faults = crate::run::named(&possible, &self.faults)?;
@@ -237,7 +241,7 @@ impl Round {
         let end = Instant::now();
         let mut history = load.stop().await;
         history.sent.append(&mut watched);
-        if self.drawn.iter().any(|(fault, _)| *fault == Fault::Recover) {
+        if self.drawn.iter().any(|(fault, _)| fault.starts_new_epochs()) {
             history.allow_forgotten_states();
         }
         let seen = probes.stop().await;

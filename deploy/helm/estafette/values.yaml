@@ -36,6 +36,13 @@ secrets: []
 # node keeps its sealing key on its volume.
 sealingKeySecret: ""
 
+# If all volumes are empty, the pods restore the repository of settings.backup instead of starting an empty
+# cluster (docs/guides/install.md). This has no effect on a cluster that has data.
+restore:
+  enabled: false
+  # Further options of `estafette backup restore --all`, such as "--backup=ID".
+  options: []
+
 storage:
   size: 20Gi
   # The default is the default class of the cluster. Estafette replicates, so local disks suffice.

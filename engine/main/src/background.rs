@@ -34,6 +34,7 @@ pub(crate) fn start(services: &Arc<Services>, config: &Config, jobs: &mut Jobs) 
     services.importer.start(jobs);
     cluster.start(jobs);
     membership.start(jobs);
+    services.key_rotation.start(jobs);
     services.keyring.start(jobs);
     services.publisher.start(jobs);
     let logins = Arc::clone(auth);

@@ -11,7 +11,7 @@ use estafette_acme::CertificateService;
 use estafette_api::Phase;
 use estafette_auth::{Authenticator, CredentialCache};
 use estafette_cold_tier::ColdTier;
-use estafette_controller::{ClusterController, Membership};
+use estafette_controller::{ClusterController, KeyRotation, Membership};
 use estafette_dav_server::{CalendarMail, Dav};
 use estafette_delivery::Acceptor;
 use estafette_delivery::notices::{Notifier, QuotaChecks};
@@ -76,6 +76,7 @@ pub(crate) struct Services {
     pub(crate) limiter: Arc<Limiter>,
     pub(crate) cluster: Arc<ClusterController>,
     pub(crate) membership: Arc<Membership>,
+    pub(crate) key_rotation: Arc<KeyRotation>,
     pub(crate) public: Arc<Public>,
     pub(crate) certificates: Arc<CertificateService>,
     pub(crate) records: Arc<DomainRecords>,
@@ -180,6 +181,7 @@ impl Services {
             estafette_api::ClusterServices {
                 cluster: Arc::clone(&self.cluster),
                 membership: Arc::clone(&self.membership),
+                key_rotation: Arc::clone(&self.key_rotation),
                 settings: Arc::clone(&self.settings),
                 backups: Arc::clone(&self.backups),
                 cold_tier: Arc::clone(&self.cold_tier),
@@ -335,6 +337,7 @@ pub(crate) fn construct(
         publisher: Publisher::new(&config.dns_update, Arc::clone(&peers), Arc::clone(&records)),
         backups: estafette_backup::Backups::new(&config.backup, data, &mail, &net),
         cold_tier: ColdTier::new(&config.cold_tier, &mail, cold_reader),
+        key_rotation: KeyRotation::new(&peers, &config.secrets, data),
         keyring: Arc::clone(&records.keyring),
         shaper: Arc::clone(&records.shaper),
         lists: Listings::new(Arc::clone(&mail)),
@@ -445,7 +448,7 @@ fn cluster_settings(config: &Config) -> estafette_controller::Settings {
     }
 }
 
-fn raft_settings(config: &Config, data: &Path) -> estafette_raft::Settings {
+pub(crate) fn raft_settings(config: &Config, data: &Path) -> estafette_raft::Settings {
     let mut settings = estafette_raft::Settings::new(data.join("snapshots"));
     settings.compact_entries = config.raft.snapshot_after_entries;
     settings.batch_delay_ms = config.raft.batch_delay.millis();

@@ -217,6 +217,22 @@ impl StateMachine {
         })
     }
 
+    /// Applies all further entries of the log, whether they are committed or not.
+    pub(crate) async fn apply_whole_log(mut self) -> Result<(), Error> {
+        loop {
+            let entries =
+                self.shared.present(self.fed.map_or(0, |id| id.index.saturating_add(1)), u64::MAX)?;
+            if entries.is_empty() {
+                return Ok(());
+            }
+            let mut round = Round::new(&self.shared, &self.row_cache);
+            for entry in entries {
+                self.feed(&mut round, (entry, None)).await?;
+            }
+            self.finish(&mut round).await?;
+        }
+    }
+
     /// Takes a committed entry from openraft, and applies it unless the replica is stalled.
     async fn feed(&mut self, round: &mut Round, (entry, caller): EntryResponder<Types>) -> Result<(), Error> {
         let index = entry.log_id.index;

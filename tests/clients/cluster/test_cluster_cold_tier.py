@@ -304,9 +304,12 @@ def make_copies(cluster, bucket, status, nodes):
 def test_no_node_deletes_packs_while_others_are_copies(own_cluster, bucket):
     """In a copied cluster, a node cannot tell that it is a copy if its own original is down."""
     cluster, (account, messages) = own_cluster, filled(own_cluster)
-    status, packs = move_out(cluster), bucket.packs()
+    status = move_out(cluster)
     first, *others = sorted(cluster.nodes, key=lambda node: node.number != status["shards"][0]["node"])
     make_copies(cluster, bucket, status, others)
+    # Until now, the cluster may have deleted a pack that a change of the leader had left unused.
+    packs = bucket.packs()
+    assert packs
     tier(first, "recall", succeeds=False)
     for _ in range(2):
         assert "another copy" in str(tier(first, "run", succeeds=False)["problems"])

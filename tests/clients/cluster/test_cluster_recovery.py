@@ -97,7 +97,7 @@ def recover(node, *options, code=None):
 
 def guide(word, replacements):
     """Returns the arguments of those commands of the runbook that contain `word`."""
-    text = (ROOT / "docs/guides/cluster.md").read_text().split("### Recovery\n")[1].split("\n#")[0]
+    text = (ROOT / "docs/guides/cluster.md").read_text().split("### Recovery on one node\n")[1].split("\n#")[0]
     for old, new in replacements.items():
         text = text.replace(old, str(new))
     return [shlex.split(line) for line in re.findall(r"^ +estafette (.*)", text, re.M) if word in line]
@@ -260,12 +260,18 @@ def test_a_damaged_backup_replaces_no_replica(stale, tmp_path):
     node, damaged = Node(tmp_path, demo=False, number=1, shards=1), tmp_path / "repository"
     copy(stale.first.data, node.data)
     copy(stale.repository.path, damaged)
-    def plan():
-        return outcome(node.command("cluster", "recover", "--config", node.config_file, "--dry-run", "--json"))["shards"]
+    def plan(*options):
+        return outcome(node.command("cluster", "recover", "--config", node.config_file, "--dry-run", "--json", *options))["shards"]
     before = plan()
-    for pack in stale.repository.objects("packs"):
+    options = "--survivor", stale.other.data, "--repository", damaged, "--key-file", stale.repository.key
+    # The packs of the shards that a survivor supplies are not read.
+    supplied = [one["shard"] for one in plan(*options) if one["survivor"]]
+    unread = tuple(f"{b'shard'.hex()}{shard:04x}" for shard in supplied)
+    needed = [pack for pack in stale.repository.objects("packs") if not pack.name.startswith(unread)]
+    assert len(needed) > 1
+    for pack in needed:
         flip(damaged / "packs" / pack.name)
-        refused = recover(node, "--survivor", stale.other.data, "--repository", damaged, "--key-file", stale.repository.key, code="damaged")
+        refused = recover(node, *options, code="damaged")
         assert "nothing was changed" in refused["error"] and plan() == before
         flip(damaged / "packs" / pack.name)
 

@@ -52,9 +52,12 @@ class Repository:
         assert checked.returncode == 0, checked.stdout
         return node
 
+    def pins(self):
+        return list(self.path.glob("locks/*.pinned"))
+
     def objects(self, kind):
         folder = self.path / kind
-        return {folder / name for name in os.listdir(folder) if not name.endswith((".pruned", ".restored"))} if folder.exists() else set()
+        return {folder / name for name in os.listdir(folder) if not name.endswith((".pruned", ".restored", ".pinned"))} if folder.exists() else set()
 
     def size(self):
         return sum(path.stat().st_size for path in self.path.glob("*/*"))

@@ -194,6 +194,10 @@ class Cluster:
             for node in self.nodes:
                 node.wait_ready()
             return self.settle()
+        return self.form().settle()
+
+    def form(self):
+        """Starts the first node, initializes the cluster, and joins the others."""
         first, *others = self.nodes
         first.start()
         token = first.command("cluster", "init").stdout.strip()
@@ -203,7 +207,7 @@ class Cluster:
             node.start()
             token = None
         self.formed = True
-        return self.settle()
+        return self
 
     def settle(self):
         """Waits until all groups have their leaders and replicas, and the reconciler is idle."""

@@ -129,6 +129,7 @@ SOURCES = {name: source for names, source in {
     "thunderbird": Source("thunderbird"),
     "tmux": Source("tmux"),
     "unbound": Source("unbound"),
+    "minio": Source(conda="minio-server=2025.01.20.14.49.07"),
     "weed": Source(conda="seaweedfs=4.18"),
     "zstd": Source("zstd"),
 }.items() for name in names.split()}

@@ -1,10 +1,11 @@
-"""A real S3 server for tests: SeaweedFS on loopback, with one bucket. A test must declare `weed`."""
+"""A real S3 server for tests: SeaweedFS or MinIO on loopback, with one bucket. A test must declare `weed` or `minio`."""
 
 import contextlib
 import hashlib
 import hmac
 import http.client
 import json
+import os
 import pathlib
 import subprocess
 import time
@@ -13,15 +14,16 @@ import urllib.parse
 from mail import wait_for
 from nodes import free_port
 
-HOST, BUCKET, ACCESS_KEY, SECRET_KEY = "127.0.0.1", "mail", "access", "secret"
+HOST, BUCKET, ACCESS_KEY, SECRET_KEY = "127.0.0.1", "mail", "access", "secret-key"
 START_SECONDS_MAX = 120
 REQUEST_SECONDS_MAX = 120
 
 
-def signed(method, path, query):
+def signed(method, path, query, more=()):
     """Returns the header fields of a request with AWS Signature Version 4."""
     now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
-    fields = {"host": HOST, "x-amz-content-sha256": "UNSIGNED-PAYLOAD", "x-amz-date": now}
+    fields = {"host": HOST, "x-amz-content-sha256": "UNSIGNED-PAYLOAD", "x-amz-date": now} | dict(more)
+    fields = dict(sorted(fields.items()))
     scope, names = f"{now[:8]}/us-east-1/s3/aws4_request", ";".join(fields)
     canonical = "\n".join([method, path, query, *map(":".join, fields.items()), "", names, "UNSIGNED-PAYLOAD"])
     key = f"AWS4{SECRET_KEY}".encode()
@@ -80,12 +82,40 @@ class S3:
             response = connection.getresponse()
             return response.status, {name.lower(): value for name, value in response.getheaders()}, response.read()
 
-    def request(self, method, key="", body=b"", query=()):
+    def request(self, method, key="", body=b"", query=(), fields=()):
         """Signs and sends a request for an object, or for the bucket. Returns the status and the body."""
         path = urllib.parse.quote(f"/{BUCKET}/{key}".rstrip("/"))
         query = urllib.parse.urlencode(sorted(dict(query).items()), quote_via=urllib.parse.quote)
-        status, _, content = self.send(method, f"{path}?{query}".rstrip("?"), signed(method, path, query), body)
+        status, _, content = self.send(method, f"{path}?{query}".rstrip("?"), signed(method, path, query, fields), body)
         return status, content
+
+
+class MinIO(S3):
+    """A server that implements object lock. The bucket has it if `locks` is true."""
+
+    def __init__(self, folder, locks=True):
+        super().__init__(folder)
+        self.locks = locks
+
+    def __enter__(self):
+        self.port, self.ports = free_port(HOST), {}
+        self.endpoint = f"http://{HOST}:{self.port}"
+        environment = {"MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY, "MINIO_BROWSER": "off", "MINIO_UPDATE": "off"}
+        with (self.folder / "minio.log").open("w") as log:
+            self.process = subprocess.Popen(["minio", "server", "--address", f"{HOST}:{self.port}", "--certs-dir", "certs", "minio"],
+                                            cwd=self.folder, stdout=log, stderr=log, env=os.environ | environment)
+        try:
+            wait_for(self.is_writable, "the bucket", START_SECONDS_MAX)
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def is_writable(self):
+        assert self.process.poll() is None, (self.folder / "minio.log").read_text()[-2000:]
+        time.sleep(0.2)
+        with contextlib.suppress(ConnectionError):
+            return self.request("PUT", fields={"x-amz-bucket-object-lock-enabled": str(self.locks).lower()})[0] == 200
 
 
 class MemoryS3(S3):

@@ -255,7 +255,7 @@ def test_the_setting_is_switched_on_and_off(new_server):
     server.command("operator", "delete-scram-verifiers")
     assert refusal(server, ann) and refusal(server, phone)
     audit = [entry["action"] for entry in console(server, "GET", "/audit")["items"] if "scram" in json.dumps(entry)]
-    assert audit == ["cluster.scram-verifiers.delete"]
+    assert [action for action in audit if action != "settings.files"] == ["cluster.scram-verifiers.delete"]
     mail.imap(server, ann).logout()
 
 

@@ -130,6 +130,15 @@ def test_the_usual_values_reach_the_manifests():
     assert volume in pod["volumes"] and mount in server["volumeMounts"] and variable in server["env"] and container in pod["containers"]
 
 
+def test_the_init_container_gets_what_a_restore_needs():
+    assert "restore" not in find(render(IMAGE), "ConfigMap")["data"]
+    variable = {"name": "A", "value": "b"}
+    manifests = render(IMAGE | {"restore": {"enabled": True, "options": ["--backup=ID"]}, "secrets": ["backup"], "extraEnv": [variable]})
+    assert find(manifests, "ConfigMap")["data"]["restore"].split() == ["--all", "--backup=ID"]
+    [container] = find(manifests, "StatefulSet")["spec"]["template"]["spec"]["initContainers"]
+    assert variable in container["env"] and "/etc/estafette/secrets/backup" in [mount["mountPath"] for mount in container["volumeMounts"]]
+
+
 @pytest.mark.parametrize("is_on_host", [False, True])
 def test_the_network_of_the_host_changes_dns_and_privileges(is_on_host):
     pod = find(render(IMAGE | {"hostNetwork": is_on_host}), "StatefulSet")["spec"]["template"]["spec"]

@@ -14,6 +14,7 @@ import time
 import pytest
 
 import containers
+from backups import Repository
 from clustered import text
 from conftest import needs
 from containers import IMAGE, ROOT, Images, previous_release
@@ -296,6 +297,33 @@ def test_pods_restart_without_the_api_and_never_create_a_second_cluster(release)
     # An empty cluster would reject all mail permanently.
     release.kill(0, 1, 2, with_volumes=[0, 1, 2])
     keeps_waiting()
+
+
+def test_the_chart_restores_a_cluster_whose_volumes_are_lost(release, tmp_path):
+    repository = Repository(tmp_path)
+    repository.path.mkdir()
+    repository.path.chmod(0o777)
+    release.kubectl("create", "secret", "generic", "backup", f"--from-literal=key={repository.key.read_text()}")
+    volume = {"name": "backup", "hostPath": {"path": str(repository.path)}}
+    settings = {"repository": "/backup/mail", "key_file": "/etc/estafette/secrets/backup/key"}
+    release.install("--set=secrets={backup}", f"--set-json=settings.backup={json.dumps(settings)}",
+                    f"--set-json=extraVolumes={json.dumps([volume])}", '--set-json=extraVolumeMounts=[{"name": "backup", "mountPath": "/backup"}]')
+    release.deliver(text("saved"))
+    wait_for(lambda: release.execute(0, "estafette", "backup", "create", check=False).returncode == 0, "a backup", SETTLE_SECONDS_MAX)
+
+    release.kill(0, 1, 2, with_volumes=[0, 1, 2])
+    wait_for(lambda: "Set restore.enabled" in release.log(0, "join"), "the advice", SETTLE_SECONDS_MAX)
+    release.upgrade("--set=restore.enabled=true")
+    release.settle()
+    release.estafette(0, "backup", "progress", "--wait")
+    release.deliver(text("new"))
+    assert [release.subjects(ordinal) for ordinal in range(3)] == [["saved", "new"]] * 3
+
+    # The value may stay: a pod that loses its volume later joins as usual.
+    cluster = release.estafette(1, "cluster", "status")["cluster"]
+    release.kill(0, with_volumes=[0])
+    release.await_pods()
+    assert release.estafette(0, "cluster", "status")["cluster"] == cluster
 
 
 def test_replicas_can_be_lowered_while_no_cluster_has_formed(release):

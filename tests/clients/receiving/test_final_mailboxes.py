@@ -184,10 +184,16 @@ def test_the_address_test_agrees_with_smtp_on_full_mailboxes(server, ours):
     assert (len(stored(server, ours.ann)), len(stored(server, ours.bob)), len(queued(server, team))) == (0, 1, 1)
     fill(server, ours.bob)
     assert answers(team) == (452, "mailbox-full", ["passed", "full", "full"])
-    used = console(server, "GET", home(ours.bob))["used_bytes"]
-    for room, answer in (299, (452, "mailbox-full", ["full"])), (300, (250, "accepted", ["mailbox"])):
+
+    def answers_with(room):
+        """Returns None if a quota warning has arrived meanwhile, and taken some of the room."""
+        used = console(server, "GET", home(ours.bob))["used_bytes"]
         console(server, "PATCH", home(ours.bob), {"quota": used + room})
-        assert answers(ours.bob["address"]) == answer
+        found = answers(ours.bob["address"])
+        return found if console(server, "GET", home(ours.bob))["used_bytes"] == used else None
+
+    for room, answer in (299, (452, "mailbox-full", ["full"])), (300, (250, "accepted", ["mailbox"])):
+        assert mail.wait_for(lambda room=room: answers_with(room), "a mailbox without arrivals") == answer
 
 
 def test_expiry_tells_the_owner_and_only_an_authenticated_sender(new_server):

@@ -14,7 +14,7 @@ import pytest
 import mail
 from api import metrics
 from backups import Repository, append, contents, expunge, flip, folders, message, outcome, program
-from clock import Clock
+from clock import Clock, check
 from conftest import needs
 from dav import Dav, card, event
 from jmap import Jmap
@@ -363,13 +363,16 @@ def test_damage_is_named_never_restored_and_healed(start, repository):
     old = repository.objects("packs")
     append(node, ann, "New", message("new", MIB // 4))
     repository(node, "create")
-    rows, blobs = sorted(repository.objects("packs") - old, key=lambda path: path.stat().st_size)
+    *_, rows, blobs = sorted(repository.objects("packs") - old, key=lambda path: path.stat().st_size)
 
     for path in sorted(repository.objects("packs") | repository.objects("index")):
         name, content = f"{path.parent.name}/{path.name}", path.read_bytes()
+        # The second backup no longer needs all packs of the first.
+        writer = first if path.name in {pack.name for pack in old} else "latest"
         for harm in (flip, os.unlink):
             harm(path)
-            assert name in [problem["object"] for problem in repository.offline("verify", code="damaged")["problems"]]
+            problems = repository.offline("verify", "--backup", writer, code="damaged")["problems"]
+            assert name in [problem["object"] for problem in problems]
             path.write_bytes(content)
     manifest = repository.path / "backups" / first
     flip(manifest)
@@ -560,13 +563,41 @@ def test_a_new_installation_leaves_the_old_backups_alone(start, repository):
     old.stop()
     new = start(config=repository.settings('time = "00:00"'))
     [job] = wait_for(lambda: [job for job in console(new, "GET", "/backups")["jobs"] if job["state"] in ("done", "failed")], "the job", 60)
-    assert "no account in common" in job["error"]
-    assert [one["id"] for one in repository(new, "list")] == [saved]
+    assert "backups of another cluster" in job["error"]
+    for command in "create", "prune":
+        repository(new, command, code="repository-unconfirmed")
+    assert [one["id"] for one in repository.offline("list")] == [saved]
     new.stop()
     restored = repository.rebuild("restored")
     restored.config_file.write_text(restored.config_file.read_text() + repository.settings('time = "00:00"'))
     start(restored)
     wait_for(lambda: metrics(restored).get('estafette_backup_jobs_total{kind="scheduled",result="done"}'), "the backup", 60)
+
+
+def test_an_empty_repository_is_an_error_until_it_is_adopted(start, repository, tmp_path):
+    node = start(config=repository.settings())
+    fill(node)
+    saved = repository(node, "create")["backup"]
+    node.stop()
+    # The volume is not mounted.
+    repository.path.rename(tmp_path / "volume")
+    start(node)
+    assert "mounted" in repository(node, "create", code="repository-unconfirmed")["error"]
+    assert "mounted" in node.command("backup", "list", check=False).stderr and not repository.path.exists()
+    assert check(node, "backup-repository")["status"] == "failed"
+    (tmp_path / "volume").rename(repository.path)
+    assert [one["id"] for one in repository(node, "list")] == [saved]
+
+    shutil.rmtree(repository.path)
+    assert node.command("backup", "adopt", check=False).returncode != 0, "the command asks first"
+    node.command("backup", "adopt", "--yes")
+    repository(node, "create")
+    assert check(node, "backup-repository")["status"] == "passed"
+
+    successor = start(config=repository.settings())
+    successor.command("backup", "adopt", "--yes")
+    repository(successor, "create")
+    assert "another cluster has adopted it" in repository(node, "create", code="repository-unconfirmed")["error"]
 
 
 @needs("weed", "openssl")

@@ -47,7 +47,7 @@ def test_a_cluster_is_saved_through_any_node_and_rebuilt_on_three(tmp_path):
         append(old, tenant.ann, "Remote", message("small"), message("large", 1 << 20))
         before[0], wanted = folders(old, tenant.ann), contents(old, tenant.ann)
         last.command("backup", "create")
-        assert console(last, "GET", "/backups")["node"] == 1 and not (last.data / "backup").exists()
+        assert console(last, "GET", "/backups")["node"] == 1
 
         expunge(old, tenant.ann, "Remote", "1:*")
         assert json.loads(last.command("backup", "restore", "--account", tenant.ann["address"], "--json").stdout)["messages"] == 2
@@ -57,7 +57,7 @@ def test_a_cluster_is_saved_through_any_node_and_rebuilt_on_three(tmp_path):
         assert [folders(old, account) for account in accounts] == before
         first.kill()
         wait_for(lambda: last.command("backup", "verify", check=False).returncode == 0, "another node's verification", 90)
-        assert (second.data / "backup").exists()
+        assert console(last, "GET", "/backups")["node"] == second.number
         old.stop()
 
         repository.offline("restore", "--all", data=new.nodes[0].data)

@@ -204,7 +204,7 @@ def test_the_passes_of_a_new_installation_leave_the_repository_alone(start, repo
     next_pass(old)
     old.stop()
     before, new = repository.objects("backups"), start(config=frequent(repository))
-    wait_for(lambda: "no account in common" in new.whole_log(), "the refusal")
+    wait_for(lambda: "backups of another cluster" in new.whole_log(), "the refusal")
     assert repository.objects("backups") == before
 
 

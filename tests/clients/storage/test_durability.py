@@ -301,9 +301,9 @@ def test_the_time_without_service_can_be_measured():
 @pytest.mark.tier("long", "serial", "any_driver")
 @pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
 @needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
-@pytest.mark.parametrize("fault", ["upgrade", "compact", "quorum-loss", "recover"])
-def test_faults_of_the_whole_cluster(tmp_path, fault):
-    run(tmp_path, [fault], 1, "--nodes", "3")
+@pytest.mark.parametrize(("nodes", "fault"), [(3, "upgrade"), (3, "compact"), (3, "quorum-loss"), (3, "recover"), (3, "restore"), (5, "shard-loss")])
+def test_faults_of_the_whole_cluster(tmp_path, nodes, fault):
+    run(tmp_path, [fault], 1, "--nodes", str(nodes))
 
 
 @pytest.mark.tier("full", "serial", "any_driver")

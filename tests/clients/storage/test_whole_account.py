@@ -13,7 +13,7 @@ import clustered
 import mail
 from api import UnixConnection
 from backups import Repository
-from nodes import Cluster
+from nodes import Cluster, Node
 from tenants import Tenant
 from test_credentials import Browser
 from whole_account import CONFIG, cli, declared, dump, fill
@@ -198,6 +198,45 @@ def test_every_table_survives_on_one_node(new_server, other, tmp_path):
         emigrate(subject, rebuilt, other, tmp_path)
     finally:
         rebuilt.stop()
+
+
+@pytest.mark.tier("full", "cluster")
+def test_every_table_survives_the_restore_of_a_cluster_and_the_rebuild_of_a_shard(tmp_path):
+    repository = Repository(tmp_path)
+    (tmp_path / "old").mkdir()
+    old = Node(tmp_path / "old", demo=False, shards=3, config=CONFIG)
+    cluster = Cluster(tmp_path, nodes=3, shards=1, demo=False, config=CONFIG + repository.settings())
+
+    def await_service(node):
+        def is_served():
+            return node.command("store", "dump", "--account", subject.name, check=False).returncode == 0
+        mail.wait_for(is_served, "the shard", clustered.RECONCILE_SECONDS_MAX)
+
+    try:
+        subject = Subject(old.start())
+        repository(old, "create")
+        old.stop()
+        repository.offline("restore", "--all", "--nodes", 3, data=cluster.nodes[0].data)
+        await_service(cluster.form().nodes[0])
+        subject.survives("the restore of the cluster", cluster.nodes[0], MARGINS)
+        cli(cluster, "backup", "progress", "--wait")
+
+        cluster.command("cluster", "set", "--replicas", "1")
+        name = clustered.group_of(cluster, subject.ann)
+        def holders():
+            return [one["node"] for group in cluster.status()["groups"] if group["group"] == name for one in group["members"]]
+        mail.wait_for(lambda: len(holders()) == 1, "a single replica", clustered.RECONCILE_SECONDS_MAX)
+        subject.settle(cluster)
+        cli(cluster, "backup", "create")
+        cluster.nodes.pop(holders()[0] - 1).kill()
+        rebuild = ("cluster", "rebuild-shard", name.removeprefix("shard-"), "--yes")
+        mail.wait_for(lambda: cluster.command(*rebuild, check=False).returncode == 0, "the rebuild", clustered.RECONCILE_SECONDS_MAX)
+        await_service(cluster.nodes[0])
+        subject.survives("the rebuild of the shard", cluster.nodes[0], MARGINS)
+        subject.signs_in(cluster.nodes[0])
+    finally:
+        old.stop()
+        cluster.stop()
 
 
 @pytest.mark.tier("full", "cluster")

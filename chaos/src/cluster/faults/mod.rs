@@ -13,6 +13,7 @@ mod membership;
 mod moves;
 mod power;
 pub(super) mod quorum;
+pub(super) mod restore;
 mod rollback;
 mod rolling;
 mod slow;
@@ -114,6 +115,10 @@ pub(crate) enum Fault {
     QuorumLoss,
     /// Destroy two of three nodes, run `cluster recover` on the third, and join new ones.
     Recover,
+    /// Destroy two of five nodes, run `cluster rebuild-shard`, and join new ones.
+    ShardLoss,
+    /// Take a backup, destroy all nodes, and restore onto new ones while they serve.
+    Restore,
     /// Start a node from an old copy of its disk.
     Rollback,
     /// Make the object store answer with errors.
@@ -143,7 +148,7 @@ impl Fault {
             Fault::Cut | Fault::CutOneWay | Fault::Flap | Fault::Loss | Fault::SlowLink => Claim::Nothing,
             Fault::CutLink | Fault::FlapLink | Fault::LargePackets => Claim::Nothing,
             Fault::ClosedPort | Fault::BlockedCalls | Fault::Membership | Fault::Moves => Claim::Nothing,
-            Fault::AllDisksSlow | Fault::CutPartial => Claim::All,
+            Fault::AllDisksSlow | Fault::CutPartial | Fault::ShardLoss | Fault::Restore => Claim::All,
             Fault::PowerLossAll | Fault::Rolling | Fault::Snapshot => Claim::All,
             Fault::Upgrade | Fault::QuorumLoss | Fault::Recover | Fault::ColdCrash => Claim::All,
             _ if self.is_cold() => Claim::Nothing,
@@ -164,7 +169,12 @@ impl Fault {
     /// Whether no other fault may overlap this one. A recovery replaces the cluster, and only a reachable
     /// peer that has seen the lost state can reveal a rollback (decision 101).
     pub(crate) fn is_exclusive(self) -> bool {
-        matches!(self, Fault::Recover | Fault::Rollback)
+        self.starts_new_epochs() || self == Fault::Rollback
+    }
+
+    /// Whether accounts are reopened, so that the server forgets the JMAP states that it has given out.
+    pub(crate) fn starts_new_epochs(self) -> bool {
+        matches!(self, Fault::Recover | Fault::ShardLoss | Fault::Restore)
     }
 
     /// Whether the fault flips bits in files.
@@ -193,13 +203,19 @@ impl Fault {
         let network = self.claim() == Claim::Nothing && !self.is_cold();
         let copies = matches!(self, Fault::Wipe | Fault::Snapshot | Fault::Rollback);
         let comparison = matches!(self, Fault::AllDisksSlow | Fault::ClockAhead | Fault::ClockBehind);
-        network || copies || comparison || self.flips() || self == Fault::QuorumLoss
+        network
+            || copies
+            || comparison
+            || self.flips()
+            || self == Fault::QuorumLoss
+            || self.starts_new_epochs()
     }
 
     /// Whether service is checked during the fault. The others take the quorum away, concern the object
     /// store or the placement, or look to clients like `Kill` or `Rolling`.
     pub(crate) fn is_watched(self) -> bool {
-        let takes_quorum = matches!(self, Fault::PowerLossAll | Fault::QuorumLoss | Fault::Recover);
+        let takes_quorum =
+            matches!(self, Fault::PowerLossAll | Fault::QuorumLoss) || self.starts_new_epochs();
         let moves_data = matches!(self, Fault::Membership | Fault::Moves | Fault::Snapshot);
         let is_alike = matches!(self, Fault::Wipe | Fault::Rollback | Fault::Compact | Fault::Upgrade);
         !(takes_quorum || moves_data || is_alike || self.flips() || self.is_cold())
@@ -213,7 +229,8 @@ impl Fault {
     /// Whether all messages on the victim must be verified byte for byte afterwards.
     pub(crate) fn rereads(self) -> bool {
         self.flips()
-            || matches!(self, Fault::PowerLossAll | Fault::Compact | Fault::Recover | Fault::Rollback)
+            || self.starts_new_epochs()
+            || matches!(self, Fault::PowerLossAll | Fault::Compact | Fault::Rollback)
     }
 
     /// Injects the fault and reverts it.
@@ -254,6 +271,8 @@ impl Fault {
             Fault::Compact => compact::interrupted(scene).await,
             Fault::QuorumLoss => quorum::lost_for_a_while(scene).await,
             Fault::Recover => quorum::lost_for_good(scene).await,
+            Fault::ShardLoss => restore::lose_shard(scene).await,
+            Fault::Restore => restore::lose_cluster(scene).await,
             Fault::Rollback => rollback::old_copy(scene).await,
             Fault::ColdErrors | Fault::ColdStalls | Fault::ColdMissing | Fault::ColdDamaged => {
                 cold::fail_moves(scene, self).await

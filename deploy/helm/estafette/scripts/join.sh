@@ -1,4 +1,5 @@
-# The init container. It writes the settings file, and joins the cluster if the volume is empty.
+# The init container. It writes the settings file, and joins the cluster if the volume is empty. If all
+# volumes are empty, the first pod creates the cluster, or restores it.
 set -eu
 # shellcheck source-path=SCRIPTDIR source=secret.sh
 . /etc/estafette/chart/secret.sh
@@ -18,6 +19,16 @@ save_zone() {
   echo "$label" >$zone_file.new && mv $zone_file.new $zone_file
 }
 
+# Restores the directory. The nodes read their mail once all have joined.
+restore() {
+  echo "All volumes are empty. This pod restores the cluster from its backup."
+  remove cluster-id
+  remove members
+  set --
+  while read -r option; do set -- "$@" "$option"; done </etc/estafette/chart/restore
+  estafette backup restore --nodes "$(cat /etc/estafette/chart/replicas)" --config $settings "$@"
+}
+
 zone=
 if [ -n "${ZONE_LABEL:-}" ]; then
   until save_zone || has_data; do pause 2; done
@@ -32,10 +43,19 @@ until remove "token.$POD"; do pause 2; done
 while :; do
   if fetch; then
     token=$(get "token.$POD")
-    if [ "$POD" = "$STATEFUL_SET-0" ] && may_create_cluster; then
-      echo "This pod creates the cluster."
-      break
-    elif [ -z "$token" ]; then
+    if [ "$POD" = "$STATEFUL_SET-0" ] && others_are_empty; then
+      if [ -e /etc/estafette/chart/restore ]; then
+        restore
+        break
+      elif may_create_cluster; then
+        echo "This pod creates the cluster."
+        break
+      fi
+      [ -n "${has_explained:-}" ] || echo "All volumes are empty, but the Secret $STATEFUL_SET-join records a cluster." \
+        "Set restore.enabled to restore it, or delete the key cluster-id to start an empty one."
+      has_explained=true
+    fi
+    if [ -z "$token" ]; then
       put "token.$POD" wanted || true
     elif [ "$token" != wanted ]; then
       if estafette cluster join "$token" --config $settings; then break; fi

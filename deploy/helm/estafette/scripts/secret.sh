@@ -44,8 +44,9 @@ remove() { patch "\"$1\":null"; }
 
 # Succeeds if no cluster is recorded and all other pods have empty volumes. The second condition
 # prevents a second cluster even if the Secret was lost together with this pod's volume.
-may_create_cluster() {
-  [ -z "$(get cluster-id)" ] || return 1
+may_create_cluster() { [ -z "$(get cluster-id)" ] && others_are_empty; }
+
+others_are_empty() {
   for ordinal in $(seq 0 $(($(cat /etc/estafette/chart/replicas) - 1))); do
     other=$STATEFUL_SET-$ordinal
     [ "$other" = "$POD" ] || [ "$(get "token.$other")" = wanted ] || return 1

@@ -106,6 +106,9 @@ env:
   {{- with .Values.zoneLabel }}
   - { name: ZONE_LABEL, value: {{ . | quote }} }
   {{- end }}
+  {{- with .scriptEnv }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
 resources:
   requests: { cpu: 10m, memory: 32Mi }
 volumeMounts:

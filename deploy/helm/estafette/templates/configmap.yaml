@@ -6,6 +6,14 @@ metadata:
 data:
   # This is not in the pod template, so that adding a node restarts no other.
   replicas: {{ .Values.replicas | quote }}
+  {{- if (.Values.restore).enabled }}
+  # The options of `estafette backup restore`, one on each line.
+  restore: |
+    --all
+    {{- range .Values.restore.options }}
+    {{ . }}
+    {{- end }}
+  {{- end }}
   estafette.toml: |
     {{- include "estafette.settings" . | trim | nindent 4 }}
   {{- (.Files.Glob "scripts/*").AsConfig | nindent 2 }}

@@ -52,7 +52,10 @@ spec:
       initContainers:
         - name: join
           command: [sh, /etc/estafette/chart/join.sh]
-          {{- include "estafette.script" . | nindent 10 }}
+          {{- include "estafette.script" (dict "Values" .Values "Chart" .Chart "Release" .Release "scriptEnv" .Values.extraEnv) | nindent 10 }}
+            {{- range $index, $secret := .Values.secrets }}
+            - { name: secret-{{ $index }}, mountPath: /etc/estafette/secrets/{{ $secret }}, readOnly: true }
+            {{- end }}
             {{- if .Values.sealingKeySecret }}
             - { name: sealing, mountPath: /etc/estafette/sealing, readOnly: true }
             {{- end }}

@@ -112,6 +112,8 @@ pub struct ClusterServices {
     pub cluster: Arc<ClusterController>,
     /// Initializes the cluster and issues join tokens.
     pub membership: Arc<Membership>,
+    /// Rotates the data key.
+    pub key_rotation: Arc<estafette_controller::KeyRotation>,
     /// The settings of the node and of the cluster.
     pub settings: Arc<estafette_settings::ClusterSettings>,
     /// Takes, verifies and restores backups.

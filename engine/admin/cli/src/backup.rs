@@ -4,13 +4,13 @@
 
 use crate::client::Client;
 use crate::output::{Column, bytes, optional, timestamp};
-use crate::{CliError, Context};
+use crate::{CliError, Context, cluster_restore};
 use clap::{ArgGroup, Args, Subcommand};
 use estafette_api_types::operations as op;
 use estafette_api_types::{self as wire, BackupJobKind as Kind, BackupJobState as State};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// The bounds of the interval at which a job is polled. It grows with the age of the job.
 const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(5), Duration::from_secs(1));
@@ -36,6 +36,9 @@ pub struct RepositoryArguments {
     /// Use a repository that is not encrypted
     #[arg(long, global = true, conflicts_with = "key_file")]
     no_encryption: bool,
+    /// Read a bucket with versions as it was at this time, such as 2027-01-31T02:00:00Z
+    #[arg(long, global = true, value_name = "TIME", value_parser = humantime::parse_rfc3339_weak)]
+    as_of: Option<SystemTime>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -47,6 +50,15 @@ enum BackupCommand {
     },
     /// Take a backup of the whole cluster
     Create,
+    /// Confirm that the configured repository is the right one, although it is empty or foreign
+    ///
+    /// The backups that it has are then pruned like those of this cluster. Another cluster that uses it stops
+    /// writing to it.
+    Adopt {
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
     /// List the backups, newest first. This also works without a server
     List(Settings),
     /// Read a backup and check it against its hashes. This also works without a server
@@ -56,6 +68,10 @@ enum BackupCommand {
         #[command(flatten)]
         settings: Settings,
     },
+    /// Restore a sample of accounts into a scratch store, and compare them with the live ones
+    Drill,
+    /// Encrypt the whole repository with the first of its keys, so that the others can be removed
+    Rekey,
     /// Delete old backups, and the data that only they need
     Prune {
         /// Keep the last backup of this many days [default: the setting backup.keep_daily]
@@ -85,6 +101,22 @@ enum BackupCommand {
     ///
     /// Except with --all, a restore only adds what the destination lacks, and can be repeated.
     Restore(Box<Restore>),
+    /// Show the progress of the restore that is filling this cluster
+    Progress {
+        /// Wait until all mail is replicated
+        #[arg(long)]
+        wait: bool,
+    },
+    /// Let the restore of this cluster go on with fewer nodes, or without what is damaged
+    #[command(group(ArgGroup::new("what").required(true).multiple(true).args(["nodes", "allow_missing"])))]
+    Continue {
+        /// Wait only for this many nodes
+        #[arg(long, value_name = "COUNT")]
+        nodes: Option<u32>,
+        /// Leave out the messages and accounts that are damaged in the backup
+        #[arg(long)]
+        allow_missing: bool,
+    },
     #[command(flatten)]
     Image(ImageCommand),
 }
@@ -160,6 +192,11 @@ struct Restore {
     /// Restore everything into the empty data directory that --data names, without a server
     #[arg(long)]
     all: bool,
+    /// With --all: restore only the directory now. Once this many nodes have joined, they fill themselves while
+    /// they serve
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=1000))]
+    #[arg(conflicts_with_all = ["account", "domain", "customer"])]
+    nodes: Option<u32>,
     /// Restore only this folder and its subfolders
     #[arg(long, conflicts_with_all = ["domain", "customer", "all"])]
     folder: Option<String>,
@@ -204,6 +241,8 @@ pub enum OfflineRequest {
         new_uid_validity: bool,
         /// Whether damaged items are left out.
         allow_missing: bool,
+        /// The number of nodes that fill themselves; `None` to restore all mail now.
+        nodes: Option<u32>,
     },
 }
 
@@ -213,7 +252,7 @@ pub enum BackupOutcome {
     /// A key was written to this file.
     Key(PathBuf),
     /// The backups.
-    List(wire::BackupList),
+    List(Box<wire::BackupList>),
     /// A job that has ended.
     Job(Box<wire::BackupJob>),
 }
@@ -227,7 +266,11 @@ const BACKUPS: [Column<wire::Backup>; 7] = [
     ("written", |v| bytes(v.written_bytes)),
     ("state", |v| {
         let remark = if v.future { ", from the future" } else { "" };
-        format!("{:?}{remark}", v.state).to_lowercase()
+        let missing = v.missing_shards.iter().map(|one| match one.time_ms {
+            Some(time_ms) => format!(", shard {} as of {}", one.shard, timestamp(time_ms)),
+            None => format!(", without shard {}", one.shard),
+        });
+        format!("{:?}{remark}", v.state).to_lowercase() + &missing.collect::<String>()
     }),
 ];
 
@@ -264,6 +307,9 @@ impl RepositoryArguments {
             repository: self.repository.clone().map(resolve).transpose()?,
             key_file: self.key_file.as_deref().map(absolute).transpose()?,
             no_encryption: self.no_encryption,
+            as_of_ms: self
+                .as_of
+                .and_then(|time| time.duration_since(UNIX_EPOCH).ok()?.as_millis().try_into().ok()),
         })
     }
 }
@@ -281,14 +327,16 @@ impl BackupArguments {
         let location = self.repository.location()?;
         let is_offline = |config: &Option<PathBuf>| config.is_some() || context.client().is_err();
         let mut columns_of_messages = false;
+        let mut nodes = None;
         let outcome = match self.command {
             BackupCommand::Key { file } => offline(None, OfflineRequest::Key(file)),
             BackupCommand::Create => job(context, |api| api.send(&op::CreateBackup {}, &location)),
+            BackupCommand::Adopt { yes } => return adopt(context, &location, yes),
             BackupCommand::List(Settings { config }) if is_offline(&config) => {
                 offline(config, OfflineRequest::List(location))
             }
             BackupCommand::List(_) => {
-                context.client()?.query(&op::ListBackups {}, &location).map(BackupOutcome::List)
+                context.client()?.query(&op::ListBackups {}, &location).map(Box::new).map(BackupOutcome::List)
             }
             BackupCommand::Verify { backup: Choice { backup }, settings: Settings { config } } => {
                 let request = wire::BackupVerify { location, backup };
@@ -307,7 +355,18 @@ impl BackupArguments {
                 job(context, |api| api.send(&op::BrowseBackup {}, &request))
             }
             BackupCommand::Image(command) => command.run(context, location),
-            BackupCommand::Restore(restore) => restore.run(context, location, offline),
+            BackupCommand::Restore(restore) => {
+                nodes = restore.nodes;
+                restore.run(context, location, offline)
+            }
+            BackupCommand::Drill => job(context, |api| api.send(&op::DrillBackup {}, &location)),
+            BackupCommand::Rekey => job(context, |api| api.send(&op::RekeyBackups {}, &location)),
+            BackupCommand::Progress { wait } => return cluster_restore::progress(context, wait),
+            BackupCommand::Continue { nodes, allow_missing } => {
+                let amendment =
+                    wire::RestoreAmendment { nodes, allow_missing: allow_missing.then_some(true) };
+                return cluster_restore::amend(context, &amendment);
+            }
         };
         match outcome? {
             BackupOutcome::Key(file) => {
@@ -315,14 +374,18 @@ impl BackupArguments {
                 context.output.done(&serde_json::json!({"key_file": file}), &sentence)
             }
             BackupOutcome::List(list) => print_list(context, &list),
-            BackupOutcome::Job(job) => print_job(context, &job, columns_of_messages),
+            BackupOutcome::Job(job) => {
+                print_job(context, &job, columns_of_messages, nodes.is_some())?;
+                nodes.map_or(Ok(()), |nodes| cluster_restore::print_next_steps(context, nodes))
+            }
         }
     }
 }
 
 impl ImageCommand {
     fn run(self, context: &Context, location: wire::BackupLocation) -> Result<BackupOutcome, CliError> {
-        let wire::BackupLocation { repository: None, key_file, no_encryption } = location else {
+        let wire::BackupLocation { repository: None, key_file, no_encryption, as_of_ms: None } = location
+        else {
             return Err(CliError::argument("--repository", "an image does not use a repository"));
         };
         let (ImageCommand::Export { file, .. } | ImageCommand::Import { file, .. }) = &self;
@@ -354,7 +417,13 @@ impl Restore {
             let allow_missing = self.allow_missing;
             return offline(
                 self.config,
-                OfflineRequest::RestoreAll { location, backup, new_uid_validity, allow_missing },
+                OfflineRequest::RestoreAll {
+                    location,
+                    backup,
+                    new_uid_validity,
+                    allow_missing,
+                    nodes: self.nodes,
+                },
             );
         }
         let customer = self.customer;
@@ -375,6 +444,19 @@ impl Restore {
         };
         job(context, |api| api.send(&op::RestoreFromBackup {}, &request))
     }
+}
+
+fn adopt(context: &Context, location: &wire::BackupLocation, yes: bool) -> Result<(), CliError> {
+    if *location != wire::BackupLocation::default() {
+        return Err(CliError::argument("--repository", "only the repository of the settings can be adopted"));
+    }
+    if !yes {
+        crate::ask("new backups go to this repository, and will replace those that it has")?;
+    }
+    let list = context.client()?.call(&op::AdoptRepository {})?;
+    context
+        .output
+        .done(&list, &format!("{} is now the repository of this cluster", optional(list.repository.as_ref())))
 }
 
 /// Starts a job, and waits for its end.
@@ -436,7 +518,7 @@ pub fn print_recovery(
     Err(CliError::Refused { code: "data-missing".to_owned(), message: message.to_owned() })
 }
 
-fn print_held(context: &Context, result: &wire::BackupResult) -> Result<(), CliError> {
+pub(crate) fn print_held(context: &Context, result: &wire::BackupResult) -> Result<(), CliError> {
     match result.held_queued {
         0 => Ok(()),
         held => context.output.line(&format!("queued messages held until `estafette queue release`: {held}")),
@@ -453,7 +535,9 @@ fn print_list(context: &Context, list: &wire::BackupList) -> Result<(), CliError
             let mut all = [list.continuous.as_slice(), &list.items].concat();
             // A node with version 0.1.0 reports no ranks.
             all.sort_by_key(|backup| (backup.rank, std::cmp::Reverse(backup.time_ms)));
-            context.output.list(&all, &BACKUPS)
+            context.output.list(&all, &BACKUPS)?;
+            let refuse = |message| CliError::Refused { code: "repository-unconfirmed".to_owned(), message };
+            list.unconfirmed.clone().map(refuse).map_or(Ok(()), Err)
         }
     }
 }
@@ -481,7 +565,13 @@ fn print_remarks(context: &Context, result: &wire::BackupResult) -> Result<(), C
     due.try_for_each(|(count, text)| context.output.line(&format!("{text}: {count}")))
 }
 
-fn print_job(context: &Context, job: &wire::BackupJob, lists_messages: bool) -> Result<(), CliError> {
+/// `is_begun` says that the job has left the mail to a new cluster.
+fn print_job(
+    context: &Context,
+    job: &wire::BackupJob,
+    lists_messages: bool,
+    is_begun: bool,
+) -> Result<(), CliError> {
     let wire::BackupResult { accounts, messages, present, documents, .. } = job.result;
     let result = &job.result;
     let output = context.output;
@@ -502,6 +592,13 @@ fn print_job(context: &Context, job: &wire::BackupJob, lists_messages: bool) -> 
                 result.removed.len(),
                 bytes(result.deleted_bytes)
             )
+        }
+        Kind::Drill => format!("restored and compared a sample of {backup} ({counts})"),
+        Kind::Rekey => {
+            format!("only the first key is needed now (objects encrypted again: {})", result.rekeyed)
+        }
+        Kind::Restore if is_begun => {
+            format!("restored the directory from {backup} (still to come: {counts})")
         }
         Kind::Restore if present + documents == 0 => format!("restored from {backup} ({counts})"),
         Kind::Restore => format!(

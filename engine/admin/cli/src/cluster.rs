@@ -64,6 +64,15 @@ pub enum ClusterCommand {
         #[arg(long)]
         no_wait: bool,
     },
+    /// Rebuild a shard that has lost its quorum for good, while the others serve
+    ///
+    /// The source is the best surviving replica, or the backup if that is newer. The command first says what
+    /// may be lost. The rebuild goes on if you interrupt the command.
+    RebuildShard(crate::shard_rebuild::RebuildArguments),
+    /// Make a new version of the data key, which seals all secrets from now on
+    ///
+    /// All nodes must be running. Users of the web pages must sign in again.
+    RotateKey,
     /// Give up the data that an account awaits after a recovery, so that it starts empty
     AbandonData {
         /// The username or an address of the account
@@ -165,6 +174,13 @@ impl ClusterCommand {
             }
             ClusterCommand::Migrate { account, to, no_wait, .. } => {
                 shard_move::start(context, client, wire::NewMigration { account, to }, no_wait)
+            }
+            ClusterCommand::RebuildShard(arguments) => arguments.run(context, client),
+            ClusterCommand::RotateKey => {
+                let rotation = client.call(&op::RotateDataKey {})?;
+                let sentence =
+                    format!("version {} of the data key is active ({})", rotation.versions, rotation.id);
+                context.output.done(&rotation, &sentence)
             }
             ClusterCommand::AbandonData { account, all, yes } => {
                 abandon_data(context, client, &wire::AbandonData { account, all }, yes)

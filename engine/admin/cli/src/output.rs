@@ -78,7 +78,10 @@ impl Output {
     }
 
     /// Prints additional lines. A line break within one is replaced, like other control characters.
-    pub(crate) fn lines(self, lines: &[String]) -> Result<(), CliError> {
+    ///
+    /// # Errors
+    /// If the standard output cannot be written.
+    pub fn lines(self, lines: &[String]) -> Result<(), CliError> {
         lines.iter().try_for_each(|line| self.line(line))
     }
 

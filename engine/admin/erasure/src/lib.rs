@@ -113,9 +113,7 @@ async fn clear(eraser: &Eraser, erasure: &Erasure) -> JobResult {
     let names = Arc::new(spawn_blocking(read).await??);
     for group in groups {
         discard_failed_commands(eraser, group, erasure).await?;
-        let shard =
-            eraser.directory().shards().iter().copied().find(|shard| GroupId::shard(shard.0) == group);
-        match shard {
+        match group.shard_number().map(estafette_types::ShardId) {
             Some(shard) => eraser.mail.clear_shard(shard, erasure, Arc::clone(&names)).await?,
             None if group == GroupId::CONTROL => {
                 return clear_directory(eraser, erasure.subject, names).await;

@@ -5,6 +5,7 @@ use super::{List, NAMES_MAX, Outcome, cold_tier, domain, integrations, queue};
 use crate::Health;
 use estafette_api_types::HealthSeverity::{Critical, Notice, Warning};
 use estafette_api_types::{self as wire, CertificateSource, CertificateState, FaultKind};
+use estafette_backup::Trial;
 use estafette_spam_filter::ScannerState;
 use estafette_storage::now_ms;
 use estafette_tickets::{Answer, Page, Query, Scope};
@@ -24,6 +25,8 @@ const EXPIRING_MS: u64 = 14 * 24 * HOUR_MS;
 const BACKUP_AGE_MAX_MS: u64 = 36 * HOUR_MS;
 /// The jobs that write backups, and the one that lists them. The checks of backups report their failures.
 const BACKUP_JOBS: [&str; 2] = ["backup", "backup-continuous"];
+/// The jobs whose failures the checks `backup-locked` and `cluster-restore` report.
+const GUARDED_JOBS: [&str; 2] = ["backup-lock", "restore-mail"];
 const LISTING_JOB: &str = "backup-schedule";
 /// A disk is a finding once less than one part in this many is free.
 const DISK_PARTS: u64 = 10;
@@ -38,13 +41,14 @@ pub(super) struct Cluster {
 }
 
 pub(super) async fn checks(health: &Arc<Health>) -> Vec<wire::HealthCheck> {
-    let ((reports, silent), faults, stuck, certificates, tickets, cold, settings) = tokio::join!(
+    let ((reports, silent), faults, stuck, certificates, tickets, cold, restore, settings) = tokio::join!(
         nodes::collect(health),
         faults(health),
         queue::stuck(health),
         survey_certificates(health),
         tickets(health),
         cold_tier::survey(health),
+        health.backups.cluster_restore(),
         health.settings.compare()
     );
     let (groups, held, has_domains) = {
@@ -67,6 +71,15 @@ pub(super) async fn checks(health: &Arc<Health>) -> Vec<wire::HealthCheck> {
     list.add("domain-created", Notice, "/domains", Outcome::fails_if(!has_domains)).setup(true);
     if has_domains {
         cluster.domains(&mut list);
+    }
+    if restore.phase != wire::RestorePhase::None {
+        let obstacles = restore.obstacles();
+        let severity = if restore.phase == wire::RestorePhase::Messages && obstacles.is_empty() {
+            Notice
+        } else {
+            Critical
+        };
+        list.add("cluster-restore", severity, BACKUPS, Outcome::fails_if(true).because(obstacles.first()));
     }
     cluster.backups(&mut list, now_ms());
     cold_tier::add(&mut list, cold);
@@ -193,6 +206,15 @@ impl Cluster {
         if condition.error.is_some() {
             return;
         }
+        let own = Outcome::fails_if(condition.unconfirmed.is_some()).because(condition.unconfirmed.as_ref());
+        list.add("backup-repository", Warning, BACKUPS, own.if_complete(condition.is_listed));
+        let missing = Vec::from_iter(condition.missing_shards.iter().map(u32::to_string));
+        list.add(
+            "backup-shards",
+            Warning,
+            BACKUPS,
+            Outcome::naming(&missing).if_complete(condition.is_listed),
+        );
         let failure = report.failing_jobs.iter().find(|(name, _)| BACKUP_JOBS.contains(&name.as_str()));
         let succeeded = Outcome::fails_if(failure.is_some()).because(failure.map(|(_, error)| error));
         list.add("backup-succeeded", Warning, BACKUPS, succeeded);
@@ -204,6 +226,15 @@ impl Cluster {
         list.add("backup-intact", Warning, BACKUPS, intact);
         let dates = Outcome::naming(&condition.future).if_complete(condition.is_listed);
         list.add("backup-dates", Warning, BACKUPS, dates);
+        for (code, trial) in [("backup-locked", &condition.lock), ("backup-drill", &condition.drill)] {
+            let outcome = match trial {
+                None => continue,
+                Some(Trial::Pending) => Outcome::unknown(),
+                Some(Trial::Passed) => Outcome::fails_if(false),
+                Some(Trial::Failed(reason)) => Outcome::fails_if(true).because(Some(reason)),
+            };
+            list.add(code, Warning, BACKUPS, outcome);
+        }
     }
 
     fn scanners(&self, list: &mut List) {
@@ -223,7 +254,8 @@ impl Cluster {
     }
 
     fn jobs(&self, list: &mut List) {
-        let is_other = |name: &str| name != LISTING_JOB && !BACKUP_JOBS.contains(&name);
+        let is_other =
+            |name: &str| name != LISTING_JOB && !GUARDED_JOBS.contains(&name) && !BACKUP_JOBS.contains(&name);
         let mut names = BTreeSet::new();
         let mut detail = None;
         for report in &self.reports {

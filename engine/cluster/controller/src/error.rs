@@ -67,4 +67,7 @@ pub enum Error {
     /// `cluster recover` is not possible, or has failed.
     #[error("cannot recover: {0}")]
     Recovery(String),
+    /// The data key cannot be rotated. The text says why.
+    #[error("cannot rotate the data key: {0}")]
+    KeyRotation(String),
 }

@@ -138,7 +138,7 @@ impl ClusterController {
     /// Finds a Raft group by its name, such as `shard-1`.
     pub(crate) fn group_named(&self, name: &str) -> Option<GroupId> {
         let mut groups = vec![GroupId::CONTROL, GroupId::SHARED_STATE];
-        groups.extend(self.peers.directory().read().shards().iter().map(|shard| GroupId::shard(shard.0)));
+        groups.extend(self.peers.directory().read().groups_of_shards());
         groups.into_iter().find(|group| name.eq_ignore_ascii_case(&group.to_string()))
     }
 }

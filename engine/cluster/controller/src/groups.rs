@@ -6,7 +6,8 @@
 //! The directory holds the desired placement, and each group's membership the actual one.
 //! Invariants:
 //! - A shard is served locally only after its replica has caught up.
-//! - A replica is deleted only after the group's leader confirms that this node is not a member.
+//! - A replica is deleted only after the group's leader confirms that this node is not a member, or after
+//!   a rebuild has replaced its group.
 
 use crate::{ClusterController, Error};
 use estafette_directory::ShardMove;
@@ -43,11 +44,21 @@ impl ClusterController {
         let wanted = wanted(self, &placements);
         let raft = self.peers.raft();
         for (shard, nodes) in &placements {
-            let group = GroupId::shard(shard.0);
-            self.mail.shards().set_replicas(*shard, nodes, || raft.remote(group));
+            let (group, former, is_being_rebuilt) = {
+                let directory = self.peers.directory().read();
+                let is_being_rebuilt = directory.shard_state(*shard).rebuild.is_some();
+                (directory.shard_group(*shard), directory.former_shard_groups(*shard), is_being_rebuilt)
+            };
+            self.mail.shards().set_replicas(*shard, nodes, raft.remote(group));
+            close_former(self, *shard, &former).await?;
+            // A former replica stays until the end of the rebuild, which may have to be repeated from it.
+            if is_being_rebuilt || self.mail.shards().is_open(*shard) {
+                continue;
+            }
+            discard_former(self, *shard, group, former).await?;
             // The group may still need this replica for its quorum.
-            if !self.mail.shards().is_open(*shard) && (wanted.contains(shard) || raft.has_log(group)?) {
-                open(self, *shard).await?;
+            if wanted.contains(shard) || raft.has_log(group)? {
+                open(self, *shard, group).await?;
             }
         }
         Ok(())
@@ -56,9 +67,16 @@ impl ClusterController {
     /// Starts serving the shards whose local replicas have caught up.
     #[crate::boxed]
     pub async fn serve_caught_up_shards(&self) {
-        let learned = self.mail.shards().learned().into_iter();
-        let barriers = learned.map(async |(shard, group)| {
-            if group.read_barrier().await.is_ok() {
+        let learned = self.mail.shards().learned();
+        // Former members of a rebuilt shard may return together. They have a quorum among themselves, and
+        // only the current directory tells them that their group was replaced.
+        if learned.is_empty()
+            || (!self.peers.has_current_directory() && self.peers.directory_barrier().await.is_err())
+        {
+            return;
+        }
+        let barriers = learned.into_iter().map(async |(shard, group)| {
+            if group.id() == self.peers.shard_group(shard) && group.read_barrier().await.is_ok() {
                 tracing::info!(%shard, "shard replica caught up and is serving");
                 self.mail.shards().insert(shard, group);
             }
@@ -67,11 +85,51 @@ impl ClusterController {
     }
 }
 
-async fn open(cluster: &ClusterController, shard: ShardId) -> Result<(), Error> {
+/// Stops the replica of a group that a rebuild has replaced.
+async fn close_former(cluster: &ClusterController, shard: ShardId, former: &[GroupId]) -> Result<(), Error> {
+    let raft = cluster.peers.raft();
+    for group in former.iter().filter(|group| raft.group(**group).is_some()) {
+        tracing::warn!(%shard, "shard is rebuilt as a new group; closing the local replica of the old one");
+        // The rebuild takes the rows as soon as the shard is released, so the group must stop first.
+        let stopped = raft.leave(*group, std::future::ready(false)).await;
+        cluster.mail.release_shard(shard);
+        stopped?;
+    }
+    Ok(())
+}
+
+/// Deletes what the `former` groups of a shard and their interrupted rebuilds have left on this node.
+async fn discard_former(
+    cluster: &ClusterController,
+    shard: ShardId,
+    present: GroupId,
+    former: Vec<GroupId>,
+) -> Result<(), Error> {
+    if former.is_empty() {
+        return Ok(());
+    }
+    let mail = Arc::clone(&cluster.mail);
+    let discard = move || {
+        let raft = mail.peers().raft();
+        // The rows belong to the present group if this node has rebuilt it.
+        let machine = (!raft.has_log(present)?).then(|| mail.shard_machine(shard));
+        for group in former {
+            let has_rows =
+                || !matches!(estafette_mailbox::read::next_account(mail.store(), shard, None), Ok(None));
+            if raft.has_log(group)? || (machine.is_some() && has_rows()) {
+                raft.discard(group, machine.as_ref().map(|machine| machine as _))?;
+            }
+        }
+        Ok(())
+    };
+    let done = estafette_raft::blocking(cluster.mail.store(), discard).await;
+    Ok(done.unwrap_or(Err(estafette_raft::Error::Interrupted { group: present }))?)
+}
+
+async fn open(cluster: &ClusterController, shard: ShardId, id: GroupId) -> Result<(), Error> {
     let bootstraps = cluster.peers.directory().read().bootstrap_node(shard) == Some(cluster.peers.id());
     let machine = Box::new(cluster.mail.shard_machine(shard));
     let raft = cluster.peers.raft();
-    let id = GroupId::shard(shard.0);
     let group = if bootstraps { raft.open(id, machine).await? } else { raft.join(id, machine).await? };
     // A replica that did not bootstrap its group may be behind.
     if bootstraps || !cluster.peers.is_joined() {
@@ -97,7 +155,7 @@ async fn is_member(cluster: &ClusterController, group: GroupId, nodes: &[NodeId]
 /// Closes and deletes the local replica of a shard, if this node is no longer a member of its
 /// group.
 async fn leave(cluster: &ClusterController, shard: ShardId, replicas: &[NodeId]) -> Result<(), Error> {
-    let group = GroupId::shard(shard.0);
+    let group = cluster.peers.shard_group(shard);
     if is_member(cluster, group, replicas).await != Some(false) {
         return Ok(());
     }

@@ -8,7 +8,8 @@
 //!
 //! [`Membership`] initializes a cluster, admits nodes and renews this node's certificate.
 //! [`Shutdown`] coordinates a cluster-wide stop, and [`ConnectionCounts`] shares session counts.
-//! [`recovery`] lets one node continue after the quorum is lost for good.
+//! [`KeyRotation`] changes the data key, and [`recovery`] lets the survivors continue after the control group
+//! has lost its quorum for good.
 //!
 //! Invariant: every step follows from the directory and the groups' state, so a controller that
 //! stops at any point can be continued by another node.
@@ -31,7 +32,9 @@
 #![forbid(unsafe_code)]
 
 mod alias_expiry;
+mod availability;
 mod connection_counts;
+mod data_key;
 mod declared_metrics;
 mod error;
 mod failed_commands;
@@ -56,6 +59,7 @@ mod token;
 mod upgrade;
 
 pub use connection_counts::ConnectionCounts;
+pub use data_key::KeyRotation;
 pub use declared_metrics::METRICS;
 pub use error::Error;
 pub use failed_commands::FailedCommandAction;
@@ -130,6 +134,7 @@ impl ClusterController {
         time::serve(self);
         groups::start(self, jobs);
         reconciler::start(self, jobs);
+        availability::start(&self.peers, jobs);
         self.start_shard_moves(jobs);
         shard_move::automatic::start(&self.peers, jobs);
         orphans::start(&self.mail, jobs);

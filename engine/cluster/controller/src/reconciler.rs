@@ -126,8 +126,8 @@ async fn round(cluster: &ClusterController, reconciler: &mut State) -> bool {
         // This node runs the shard moves, which need the rows of both shards.
         let learner = Some(cluster.peers.id()).filter(|_| moving.contains(shard));
         let members = voters.iter().copied().chain(learner).collect();
-        moved |=
-            reconcile_group(cluster, GroupId::shard(shard.0), &Desired { voters, members }, reconciler).await;
+        let group = cluster.peers.shard_group(*shard);
+        moved |= reconcile_group(cluster, group, &Desired { voters, members }, reconciler).await;
     }
     if moved {
         return true;
@@ -224,24 +224,50 @@ async fn place(cluster: &ClusterController, nodes: &[ClusterNode], reconciler: &
             && !present.values().any(|replicas| replicas.contains(&node.id))
     };
     let (awaited, nodes): (Vec<_>, Vec<_>) = nodes.iter().partition(|node| is_awaited(node));
-    if active > 1 && wanted > shards.len() && awaited.is_empty() {
+    if active > 1 && wanted > shards.len() && awaited.is_empty() && !cluster.mail.is_being_restored() {
         let total = u32::try_from(wanted).unwrap_or(u32::MAX);
         let added = cluster.peers.system_change(Change::AddShards { total }).await;
         return reconciler.record(Task::AddShards, added.map(drop));
     }
-    for (shard, wanted) in plan_placement(nodes, &shards, &present, replicas) {
+    let reachable = nodes.iter().copied().filter(|node| cluster.peers.reaches(node.id));
+    let mut among_reachable = None;
+    for (shard, mut wanted) in plan_placement(nodes.iter().copied(), &shards, &present, replicas) {
         let placed = present.get(&shard).cloned().unwrap_or_default();
+        // An unreachable node keeps its replicas until it is replaced, but it cannot take a new one.
+        if wanted.iter().any(|node| !placed.contains(node) && !cluster.peers.reaches(*node)) {
+            let plan = among_reachable
+                .get_or_insert_with(|| plan_placement(reachable.clone(), &shards, &present, replicas));
+            let is_active =
+                |id: &NodeId| nodes.iter().any(|node| node.id == *id && node.state == NodeState::Active);
+            let substitutes = plan.get(&shard).map(Vec::as_slice).unwrap_or_default();
+            wanted = topped_up(&placed, is_active, substitutes, wanted.len());
+        }
         if placed == wanted {
             continue;
         }
         // A shard's placement changes only after its group has a leader.
-        let Some(status) = cluster.peers.leader_status(GroupId::shard(shard.0)).await else {
+        let Some(status) = cluster.peers.leader_status(cluster.peers.shard_group(shard)).await else {
             continue;
         };
         let Some(replicas) = next_placement(&placed, &wanted, &status.voter_ids()) else { continue };
         let placed = cluster.peers.system_change(Change::PlaceShard { shard, replicas }).await;
         reconciler.record(Task::Place(shard), placed.map(drop));
     }
+}
+
+/// Keeps the active nodes of `placed`, and adds `substitutes` until there are `count`. The other nodes stay
+/// while the substitutes do not suffice.
+fn topped_up(
+    placed: &[NodeId],
+    is_active: impl Fn(&NodeId) -> bool,
+    substitutes: &[NodeId],
+    count: usize,
+) -> Vec<NodeId> {
+    let (mut nodes, inactive): (Vec<NodeId>, Vec<NodeId>) = placed.iter().copied().partition(is_active);
+    let newcomers = substitutes.iter().copied().filter(|node| !placed.contains(node));
+    let lacking = count.saturating_sub(nodes.len());
+    nodes.extend(newcomers.chain(inactive).take(lacking));
+    nodes
 }
 
 /// The next placement on the way from `placed` to `wanted`; `None` if the group must catch up
@@ -298,7 +324,7 @@ async fn remove_drained_nodes(
 ) {
     for node in nodes.iter().filter(|node| node.state == NodeState::Leaving) {
         let is_placed = placements.values().any(|replicas| replicas.contains(&node.id));
-        let groups = placements.keys().map(|shard| GroupId::shard(shard.0));
+        let groups = placements.keys().map(|shard| cluster.peers.shard_group(*shard));
         let mut has_any = is_placed;
         for group in groups.chain([GroupId::CONTROL, GroupId::SHARED_STATE]) {
             has_any |= match cluster.peers.leader_status(group).await {
@@ -318,7 +344,7 @@ async fn remove_drained_nodes(
 /// has been ill lately is passed over.
 async fn balance(cluster: &ClusterController, placements: &BTreeMap<ShardId, Vec<NodeId>>) {
     for (shard, replicas) in placements {
-        let group = GroupId::shard(shard.0);
+        let group = cluster.peers.shard_group(*shard);
         let Some(status) = cluster.peers.leader_status(group).await else { continue };
         let mut voting: Vec<NodeId> =
             status.voter_ids().into_iter().filter(|node| replicas.contains(node)).collect();
@@ -345,6 +371,16 @@ mod tests {
 
     fn nodes(numbers: &[u64]) -> Vec<NodeId> {
         numbers.iter().copied().map(NodeId).collect()
+    }
+
+    #[test]
+    fn a_shard_that_lacks_replicas_gets_them_on_reachable_nodes() {
+        let is_active = |node: &NodeId| node.0 != 9;
+        let next = |placed, substitutes| topped_up(&nodes(placed), is_active, &nodes(substitutes), 3);
+        assert_eq!(next(&[1], &[2, 1, 3]), nodes(&[1, 2, 3]));
+        assert_eq!(next(&[1, 4, 5], &[1, 2, 3]), nodes(&[1, 4, 5]));
+        assert_eq!(next(&[1, 9, 4], &[1, 2]), nodes(&[1, 4, 2]));
+        assert_eq!(next(&[1, 9, 4], &[1]), nodes(&[1, 4, 9]));
     }
 
     /// The placements up to `wanted`, where every placed node becomes a voter unless it is in

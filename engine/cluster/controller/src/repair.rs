@@ -59,6 +59,10 @@ async fn fetch_missing(
     throttle: Arc<Throttle>,
     after: &mut Option<BlobHash>,
 ) -> JobResult {
+    // A restore fetches the blobs itself, by whole packs.
+    if mail.is_being_restored() {
+        return Ok(NotDue);
+    }
     let store = mail.store().clone();
     let from = after.take();
     let missing = next_batch(blocking(mail.store(), move || store.missing(from, BATCH_BLOBS)).await??);

@@ -21,16 +21,16 @@ impl ClusterController {
     /// Collects the status of all nodes, groups and shard moves from the groups' leaders.
     #[crate::boxed]
     pub async fn status(&self) -> ClusterStatus {
-        let (id, nodes, shards) = {
+        let (id, nodes, of_shards) = {
             let directory = self.peers.directory().read();
             let cluster =
                 directory.cluster().map(|cluster| estafette_mesh::ClusterId(cluster.id).to_string());
-            (cluster, directory.nodes().cloned().collect::<Vec<_>>(), directory.shards().to_vec())
+            (cluster, directory.nodes().cloned().collect::<Vec<_>>(), directory.groups_of_shards())
         };
         // The calls run at once, so that a silent node delays the status by few timeouts.
         let of_groups = async {
             let ids = [GroupId::CONTROL, GroupId::SHARED_STATE].into_iter();
-            let ids = ids.chain(shards.iter().map(|shard| GroupId::shard(shard.0)));
+            let ids = ids.chain(of_shards.iter().copied());
             let groups = ids.map(async |group| (group, self.peers.leader_status(group).await));
             let groups = futures_util::future::join_all(groups).await;
             let healthy = healthy_voters(self, &groups).await;
@@ -102,10 +102,10 @@ impl ClusterController {
     /// for this.
     #[crate::boxed]
     pub async fn compare_replicas(&self) -> Vec<GroupComparison> {
-        let shards = self.peers.directory().read().shards().to_vec();
+        let of_shards = self.peers.directory().read().groups_of_shards();
         let ids = [GroupId::CONTROL, GroupId::SHARED_STATE].into_iter();
         let mut all = Vec::new();
-        for group in ids.chain(shards.iter().map(|shard| GroupId::shard(shard.0))) {
+        for group in ids.chain(of_shards) {
             let mut comparison = self.compare_group(group).await;
             for _ in 0..COMPARE_ATTEMPTS {
                 if comparison.verdict != UNKNOWN {

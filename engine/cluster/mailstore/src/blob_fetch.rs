@@ -5,6 +5,7 @@
 //! Blobs belong to no group, so any node may supply one; its hash verifies it. Requests are hedged:
 //! when a node stalls, the next one is asked as well. A failed fetch is a transient error, so that
 //! no reader takes a late message for a damaged one. The blob of a cold email comes from `cold` instead.
+//! While the cluster is being restored, what neither can supply is read from the backup at once.
 
 use crate::{Error, MailStore};
 use estafette_mailbox::AccountRef;
@@ -40,9 +41,26 @@ impl MailStore {
     /// Whether a blob that no connected node has supplied counts as damaged, and not merely as late.
     pub fn is_lost(&self, at: AccountRef, hash: &BlobHash) -> bool {
         !self.store.can_read(hash)
+            && !self.is_being_restored()
             && matches!(self.find_cold(at, hash), Ok(None))
             && (!self.peers.is_joined()
                 || self.peers.members().into_iter().all(|node| self.peers.reaches(node)))
+    }
+
+    /// Whether a restore has yet to replicate all mail. The caller must not hold the directory's lock.
+    pub fn is_being_restored(&self) -> bool {
+        self.directory().read().cluster_restore().is_some()
+    }
+
+    /// Copies blobs from the backup that is being restored to the store. Returns whether all have arrived.
+    #[crate::boxed]
+    pub(crate) async fn fetch_from_restore(&self, wanted: Vec<BlobHash>) -> bool {
+        if !self.is_being_restored() {
+            return false;
+        }
+        // A failure is logged where it occurs, and leaves the blobs unreadable.
+        let _ = self.peers.call(BLOBS_FROM_BACKUP, self.peers.id(), &wanted).await;
+        wanted.iter().all(|hash| self.store.can_read(hash))
     }
 
     /// Fetches those of the blobs that this node cannot read, and returns how many it can read then.
@@ -52,7 +70,7 @@ impl MailStore {
         let mut readable = 0;
         for hash in blobs {
             if !self.store.is_unreadable(&hash)
-                || self.fetch_and_store(hash, &progress).await.unwrap_or(false)
+                || self.fetch_from_peers(hash, &progress).await.unwrap_or(false)
             {
                 readable += 1;
             }
@@ -134,7 +152,7 @@ impl MailStore {
     }
 
     fn wait_for_peers(self: &Arc<Self>, missing: Vec<BlobHash>) -> Result<(), Error> {
-        if missing.is_empty() || !self.peers.is_joined() {
+        if missing.is_empty() || !(self.peers.is_joined() || self.is_being_restored()) {
             return Ok(());
         }
         let mail = Arc::clone(self);
@@ -166,9 +184,22 @@ impl MailStore {
         within(ON_DEMAND_TIMEOUT, &progress, self.fetch_and_store(hash, &progress)).await?
     }
 
+    async fn fetch_and_store(&self, hash: BlobHash, progress: &Progress) -> Result<bool, Error> {
+        // The pack of an earlier blob may have brought this one too.
+        if self.is_being_restored() && self.store.can_read(&hash) {
+            return Ok(true);
+        }
+        let fetched = self.fetch_from_peers(hash, progress).await;
+        if !matches!(fetched, Ok(true)) && self.fetch_from_restore(vec![hash]).await {
+            progress.at(Instant::now());
+            return Ok(true);
+        }
+        fetched
+    }
+
     /// Only the full parts of a large blob count as `progress`, so that a long list of small ones does not
     /// hold a request for minutes.
-    async fn fetch_and_store(&self, hash: BlobHash, progress: &Progress) -> Result<bool, Error> {
+    async fn fetch_from_peers(&self, hash: BlobHash, progress: &Progress) -> Result<bool, Error> {
         if !self.peers.is_joined() {
             return Ok(false);
         }

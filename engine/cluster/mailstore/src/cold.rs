@@ -111,7 +111,22 @@ impl MailStore {
                 true
             }
         });
-        Ok(self.cold_reader()?.fetch(account, emails, Vec::new()).await?)
+        self.read_cold(account, emails, Vec::new()).await
+    }
+
+    /// A restored cluster may name packs that were deleted after its backup, which then supplies the mail.
+    async fn read_cold(
+        &self,
+        account: AccountId,
+        wanted: Vec<ColdEmail>,
+        ahead: Vec<ColdEmail>,
+    ) -> Result<(), Error> {
+        let blobs = wanted.iter().map(|email| email.blob).collect();
+        let result = self.cold_reader()?.fetch(account, wanted, ahead).await;
+        if result.is_err() && self.fetch_from_restore(blobs).await {
+            return Ok(());
+        }
+        Ok(result?)
     }
 
     /// Makes one email readable. If its mailbox is being read in order, the next ones follow.
@@ -122,11 +137,7 @@ impl MailStore {
     pub async fn open_cold(self: Arc<Self>, at: AccountRef, email: ColdEmail) -> Result<(), Error> {
         let mail = Arc::clone(&self);
         let ahead = blocking(move || mail.read_ahead(at, &email)).await?;
-        Ok(self
-            .cold_reader()?
-            .fetch(at.account, vec![email], ahead)
-            .await
-            .inspect_err(|_| self.stop_reading_ahead(at))?)
+        self.read_cold(at.account, vec![email], ahead).await.inspect_err(|_| self.stop_reading_ahead(at))
     }
 
     fn cold_reader(&self) -> Result<Arc<dyn ColdReader>, ColdError> {

@@ -309,10 +309,13 @@ impl Shards {
         self.known.read().learned.iter().map(|(shard, group)| (*shard, group.clone())).collect()
     }
 
-    /// Sets the replicas to use while the shard is not local. `remote` creates the client on first
-    /// use.
-    pub fn set_replicas(&self, shard: ShardId, nodes: &[NodeId], remote: impl FnOnce() -> RemoteGroup) {
-        self.known.write().remote.entry(shard).or_insert_with(remote).set_replicas(nodes);
+    /// Sets the replicas to use while the shard is not local. `remote` is kept as the client, unless there
+    /// is one of the same group.
+    pub fn set_replicas(&self, shard: ShardId, nodes: &[NodeId], remote: RemoteGroup) {
+        let mut known = self.known.write();
+        let client = known.remote.remove(&shard).filter(|old| old.id() == remote.id()).unwrap_or(remote);
+        client.set_replicas(nodes);
+        known.remote.insert(shard, client);
     }
 
     /// Unregisters the local group of a shard.
@@ -668,7 +671,7 @@ mod tests {
         let timeouts =
             Timeouts { leader: Duration::ZERO, outcome: Duration::from_millis(200), ..Timeouts::default() };
         let shards = Shards::new(timeouts);
-        shards.set_replicas(SHARD, &[], || node.remote(group.id()));
+        shards.set_replicas(SHARD, &[], node.remote(group.id()));
         shards.put(SHARD, GroupClient::new(group, timeouts).with_faults(Arc::new(Departure(shards.clone()))));
         let at = AccountRef { shard: SHARD, account: AccountId(1) };
         let error = shards.mailbox(at, Action::Ensure, Vec::new()).await.unwrap_err();

@@ -122,7 +122,7 @@ pub fn verify(
         check_commands(view, directory, group, &mut report);
     }
     for shard in directory.shards() {
-        let kept = check_commands(view, directory, GroupId::shard(shard.0), &mut report);
+        let kept = check_commands(view, directory, directory.shard_group(*shard), &mut report);
         references.extend(kept.into_iter().map(|hash| (shard.0, hash)));
         check_shard(view, *shard, &mut report, &mut references)?;
     }

@@ -169,11 +169,12 @@ impl NodeIdentity {
         )?)
     }
 
-    /// Whether the certificate is invalid or close to its expiry.
+    /// Whether the certificate is invalid or close to its expiry, or the data key has been rotated.
     pub fn is_to_be_renewed(&self, data_key: &DataKey) -> bool {
         let age = now_s().saturating_sub(self.certified_s);
         age + CERTIFICATE_LEFT_MIN.as_secs() >= CERTIFICATE_LIFE.as_secs()
             || self.credentials(data_key).is_err()
+            || !data_key.is_current(&Sealed::from_bytes(self.key.clone()))
     }
 
     /// This identity with a new certificate.
@@ -181,9 +182,10 @@ impl NodeIdentity {
     /// # Errors
     /// [`Error::Mesh`] if the key is invalid or signing fails.
     pub fn renewed(&self, data_key: &DataKey, authority: &Authority) -> Result<NodeIdentity, Error> {
-        let public = self.key(data_key)?.public_key()?;
-        let certificate = authority.certify(NodeName(self.node.0), public, CERTIFICATE_LIFE)?;
-        Ok(NodeIdentity { certificate, certified_s: now_s(), ..self.clone() })
+        let key = self.key(data_key)?;
+        let certificate = authority.certify(NodeName(self.node.0), key.public_key()?, CERTIFICATE_LIFE)?;
+        let key = data_key.seal(key.pkcs8()).into_bytes();
+        Ok(NodeIdentity { key, certificate, certified_s: now_s(), ..self.clone() })
     }
 }
 
@@ -231,6 +233,17 @@ pub fn begin_recovery(data: &Path) -> Result<(), Error> {
 /// Whether a recovery has begun in this data directory and has not ended.
 pub fn is_recovering(data: &Path) -> bool {
     data.join(RECOVERING_FOLDER).exists()
+}
+
+/// Gives the node its identity back after [`begin_recovery`], and lets it start.
+///
+/// # Errors
+/// [`Error::File`].
+pub fn resume_membership(data: &Path) -> Result<(), Error> {
+    let path = data.join(RECOVERING_FOLDER);
+    let moved =
+        std::fs::rename(&path, data.join(FOLDER)).and_then(|()| std::fs::File::open(data)?.sync_all());
+    moved.map_err(|source| Error::File { path, source })
 }
 
 /// Deletes the node's former identity, and lets it start.

@@ -41,7 +41,7 @@ pub use error::Error;
 pub use estafette_raft::{Channel, NodeId};
 pub use identity::{
     CERTIFICATE_LIFE, NodeIdentity, begin_recovery, end_recovery, is_recovering, mark_removed, may_start,
-    was_removed,
+    resume_membership, was_removed,
 };
 pub use network::{Handlers, JoinHandler, Network, RAFT_PREFIX};
 pub use old_server::OldServerLease;
@@ -92,6 +92,8 @@ pub struct Peers {
     stale_reads_for: Current<Duration>,
     /// The result of [`Settings::names_mesh_address`].
     names_mesh_address: bool,
+    /// See [`Peers::withhold_service`].
+    withheld: RwLock<Option<&'static str>>,
     /// The highest cluster format that this node offers.
     format: u32,
     /// Round-robin counter for [`Peers::replicas_of`].
@@ -122,6 +124,7 @@ impl Peers {
             without_quorum: RwLock::default(),
             stale_reads_for: Current::new(settings.read_only_without_quorum.get()),
             names_mesh_address: settings.names_mesh_address(),
+            withheld: RwLock::default(),
             format: format::offered(settings.max_format),
             next_replica: AtomicUsize::new(0),
             jobs: job::Registry::default(),
@@ -332,11 +335,16 @@ impl Peers {
         None
     }
 
+    /// The present Raft group of a shard. The caller must not hold the directory's lock.
+    pub fn shard_group(&self, shard: ShardId) -> GroupId {
+        self.directory.read().shard_group(shard)
+    }
+
     /// All nodes, beginning with those on which the directory places `group`.
     fn candidates(&self, group: GroupId) -> Vec<NodeId> {
         let directory = self.directory.read();
-        let shard = directory.shards().iter().find(|shard| GroupId::shard(shard.0) == group);
-        let mut nodes = shard.map(|shard| directory.placement(*shard)).unwrap_or_default();
+        let shard = group.shard_number().map(ShardId);
+        let mut nodes = shard.map(|shard| directory.placement(shard)).unwrap_or_default();
         let others: Vec<NodeId> =
             directory.nodes().map(|node| node.id).filter(|node| !nodes.contains(node)).collect();
         nodes.extend(others);

@@ -5,7 +5,7 @@
 
 use crate::Peers;
 use crate::job::{Done, Job, JobResult, Jobs};
-use estafette_raft::{Group, GroupId, Status};
+use estafette_raft::{Group, GroupId, NodeId, Status};
 use estafette_types::ShardId;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -53,7 +53,9 @@ impl Peers {
 
     /// Whether a shard has no quorum, and this node for now lets IMAP and POP3 read its replica.
     pub fn serves_stale_reads(&self, shard: ShardId) -> bool {
-        let time = || self.time_without_quorum(GroupId::shard(shard.0));
+        let group =
+            || self.without_quorum.read().keys().copied().find(|id| id.shard_number() == Some(shard.0));
+        let time = || self.time_without_quorum(group()?);
         self.allows_stale_reads() && time().is_some_and(|time| time < self.stale_reads_for.value())
     }
 
@@ -91,6 +93,45 @@ impl Peers {
         let silent = self.raft.health().cannot_call;
         let callable = voters.iter().filter(|node| self.reaches(**node) && !silent.contains(node));
         voters.is_empty() || callable.count() > voters.len() / 2
+    }
+
+    /// Whether this node reaches a majority of the nodes on which a shard is placed. The call is cheap.
+    ///
+    /// The caller must not hold the directory's lock.
+    pub fn reaches_majority_of(&self, shard: ShardId) -> bool {
+        let nodes = self.directory.read().placement(shard);
+        !self.is_joined() || nodes.iter().filter(|node| self.reaches(**node)).count() > nodes.len() / 2
+    }
+
+    /// Whether a shard is being rebuilt, or most of its voters are gone. An election does not count.
+    #[crate::boxed]
+    pub async fn is_shard_lost(&self, shard: ShardId) -> bool {
+        if self.directory.read().shard_state(shard).rebuild.is_some() {
+            return true;
+        }
+        let placed = self.directory.read().placement(shard);
+        if !self.is_joined() || placed.iter().all(|node| self.reaches(*node)) {
+            return false;
+        }
+        // The placement may include learners, and nodes that still wait for their first snapshot.
+        let group = self.shard_group(shard);
+        if let Some(status) = self.leader_status(group).await {
+            return !self.can_call_majority(&status);
+        }
+        !(self.reaches_majority_of(shard) && self.may_elect(group, &placed).await)
+    }
+
+    /// Whether one of the reachable `replicas` has a log, and most of its voters are reachable. That is assumed
+    /// of a replica that does not answer.
+    async fn may_elect(&self, group: GroupId, replicas: &[NodeId]) -> bool {
+        for node in replicas.iter().filter(|node| self.reaches(**node)) {
+            let Some(status) = self.raft.status_at(*node, group).await else { return true };
+            let voters = status.voter_ids();
+            if voters.iter().filter(|voter| self.reaches(**voter)).count() > voters.len() / 2 {
+                return true;
+            }
+        }
+        false
     }
 
     /// Whether no group of this node has a quorum.

@@ -47,6 +47,18 @@ impl Peers {
         self.names_mesh_address && !self.is_joined() && self.directory.read().is_unused()
     }
 
+    /// Keeps the node from being ready and from taking mail for as long as its directory has no domain.
+    /// `reason` is the object of "waits for", and `None` ends the wait.
+    pub fn withhold_service(&self, reason: Option<&'static str>) {
+        *self.withheld.write() = reason;
+    }
+
+    /// The reason of [`Peers::withhold_service`], while it applies.
+    pub fn withheld_for(&self) -> Option<&'static str> {
+        let reason = *self.withheld.read();
+        reason.filter(|_| self.directory.read().is_unused())
+    }
+
     /// Whether new mail is deferred at once, because this node is partitioned, is being rebuilt, or has a
     /// slow disk or a wrong clock.
     pub fn defers_mail(&self) -> bool {
@@ -56,7 +68,10 @@ impl Peers {
                 Some(Obstacle::SlowDisk { .. } | Obstacle::WrongClock { .. })
             )
         };
-        self.is_partitioned() || self.raft.rollback().is_some() || (self.is_joined() && is_ill())
+        self.is_partitioned()
+            || self.raft.rollback().is_some()
+            || (self.is_joined() && is_ill())
+            || self.withheld_for().is_some()
     }
 
     /// Asks `node` for [`Peers::has_current_directory`]. An older program gets the benefit of the doubt.
@@ -133,9 +148,10 @@ impl Peers {
             Some(self.describe_quorum())
         } else if let Some(obstacle) = obstacle {
             Some(describe_obstacle(obstacle))
+        } else if !is_current {
+            Some("a leader to reach it and to confirm that its directory is current".to_owned())
         } else {
-            (!is_current)
-                .then(|| "a leader to reach it and to confirm that its directory is current".to_owned())
+            self.withheld_for().map(str::to_owned)
         }
     }
 

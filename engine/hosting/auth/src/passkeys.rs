@@ -145,7 +145,7 @@ impl Authenticator {
 
     /// The user handle of an account. It reveals nothing about the account (§14.6.1).
     fn user_handle(&self, account: AccountId) -> [u8; 16] {
-        let key = self.peers.directory().data_key().derive("passkey-handle");
+        let key = self.peers.directory().data_key().derive_lasting("passkey-handle");
         blake3::keyed_hash(&key, &account.0.to_be_bytes())
             .as_bytes()
             .first_chunk()

@@ -7,9 +7,9 @@
 //! backup need not look them up while that backup exists and no pack has been lost.
 
 use crate::Error;
-use crate::format::{self, Entries, Id, PackId, VERSION};
+use crate::format::{self, Entries, Id, PackId, Scope, VERSION, scope_of};
 use crate::repository::{DAMAGED, INDEX, PACKS, Repository};
-use crate::run::parallel;
+use crate::run::{SMALL_REQUESTS, parallel, random};
 use crate::tree::Branch;
 use estafette_record::AsBytes;
 use estafette_storage::{Batch, Direction, Family, Key, Read, Settings, Store};
@@ -32,7 +32,7 @@ const ITEM: u8 = 1;
 const ENTRIES: u8 = 2;
 /// Pack → whether it was usable.
 const KNOWN: u8 = 3;
-/// Chunk → the backup in which it was complete.
+/// Chunk → the scope and the backup in which it was complete.
 const COMPLETE: u8 = 4;
 /// Pack → the time at which it was read without error.
 const READ: u8 = 5;
@@ -81,6 +81,10 @@ pub(crate) struct Cache {
     pub(crate) damaged: BTreeSet<PackId>,
     /// The packs whose entries are known, and whether each exists and is not marked as corrupt.
     pub(crate) known: BTreeMap<PackId, bool>,
+    /// The shards whose packs are indexed besides the common ones; `None` for all.
+    pub(crate) only_shards: Option<BTreeSet<u16>>,
+    /// A random name of the last listing.
+    pub(crate) listing: u64,
 }
 
 impl Cache {
@@ -100,7 +104,7 @@ impl Cache {
             opened => opened?,
         };
         let (listed, damaged, known) = Default::default();
-        let cache = Cache { store, listed, damaged, known };
+        let cache = Cache { store, listed, damaged, known, only_shards: None, listing: 0 };
         cache.clear_scratch()?;
         Ok(cache)
     }
@@ -120,6 +124,7 @@ impl Cache {
     }
 
     pub(crate) fn sync(&mut self, repository: &Repository) -> Result<(), Error> {
+        self.listing = u64::from_be_bytes(random()?);
         self.listed = repository.list_packs(PACKS)?;
         self.damaged = repository.list_packs(DAMAGED)?.into_keys().collect();
         let present: BTreeSet<PackId> =
@@ -144,8 +149,9 @@ impl Cache {
                 self.forget(&pack)?;
             }
         }
-        let new: Vec<PackId> = present.into_iter().filter(|pack| !self.known.contains_key(pack)).collect();
-        for packs in new.chunks(repository.readers) {
+        let is_new = |pack: &PackId| !self.known.contains_key(pack) && self.covers(scope_of(pack));
+        let new: Vec<PackId> = present.into_iter().filter(is_new).collect();
+        for packs in new.chunks(SMALL_REQUESTS) {
             for (pack, entries) in packs.iter().zip(parallel(packs, |pack| read_entries(repository, pack))) {
                 match entries {
                     Err(error) if error.is_damage() => {
@@ -156,6 +162,11 @@ impl Cache {
             }
         }
         Ok(())
+    }
+
+    /// Whether [`Cache::sync`] indexes the packs of a scope.
+    pub(crate) fn covers(&self, scope: Scope) -> bool {
+        scope.zip(self.only_shards.as_ref()).is_none_or(|(shard, shards)| shards.contains(&shard))
     }
 
     fn is_intact(&self, pack: &PackId) -> bool {
@@ -176,12 +187,24 @@ impl Cache {
 
     /// Finds the newest usable pack that holds an item, or else any pack that should hold it.
     pub(crate) fn locate(&self, id: &Id) -> Result<Option<PackId>, Error> {
-        let rank = |pack: &PackId| (self.is_usable(pack), self.listed.contains_key(pack));
-        Ok(self.packs_of(id)?.into_iter().max_by_key(rank))
+        Ok(self.best(self.packs_of(id)?))
     }
 
-    pub(crate) fn has(&self, id: &Id) -> Result<bool, Error> {
-        Ok(self.packs_of(id)?.iter().any(|pack| self.is_usable(pack)))
+    /// Like [`Cache::locate`], for each scope that has the item.
+    pub(crate) fn locate_by_scope(&self, id: &Id) -> Result<BTreeMap<Scope, PackId>, Error> {
+        let mut packs = BTreeMap::<Scope, Vec<PackId>>::new();
+        self.packs_of(id)?.into_iter().for_each(|pack| packs.entry(scope_of(&pack)).or_default().push(pack));
+        Ok(packs.into_iter().filter_map(|(scope, packs)| Some((scope, self.best(packs)?))).collect())
+    }
+
+    fn best(&self, packs: Vec<PackId>) -> Option<PackId> {
+        packs.into_iter().max_by_key(|pack| (self.is_usable(pack), self.listed.contains_key(pack)))
+    }
+
+    /// Whether a tree of `scope` can refer to an item without storing it.
+    pub(crate) fn has(&self, id: &Id, scope: Scope) -> Result<bool, Error> {
+        let is_within = |pack: &PackId| scope_of(pack).is_none_or(|shard| Some(shard) == scope);
+        Ok(self.packs_of(id)?.iter().any(|pack| is_within(pack) && self.is_usable(pack)))
     }
 
     pub(crate) fn add(&mut self, pack: &PackId, entries: &Entries, is_usable: bool) -> Result<(), Error> {
@@ -221,13 +244,20 @@ impl Cache {
             .ok_or_else(lost)
     }
 
-    /// Whether a chunk was complete in one of `backups`.
-    pub(crate) fn is_complete(&self, chunk: &Id, backups: &BTreeSet<Vec<u8>>) -> Result<bool, Error> {
-        Ok(self.store.read(CACHE, &key(COMPLETE, chunk))?.is_some_and(|backup| backups.contains(&*backup)))
+    /// Whether a chunk was complete within `scope` in one of `backups`.
+    pub(crate) fn is_complete(
+        &self,
+        chunk: &Id,
+        scope: Scope,
+        backups: &BTreeSet<String>,
+    ) -> Result<bool, Error> {
+        let row = self.store.read(CACHE, &key(COMPLETE, chunk))?;
+        let mark: Option<(Scope, String)> = row.and_then(|row| format::decode(&row));
+        Ok(mark.is_some_and(|(marked, backup)| marked == scope && backups.contains(&backup)))
     }
 
-    pub(crate) fn set_complete(batch: &mut Batch, chunk: &Id, backup: &str) {
-        batch.put(CACHE, key(COMPLETE, chunk), backup);
+    pub(crate) fn set_complete(batch: &mut Batch, chunk: &Id, scope: Scope, backup: &str) {
+        batch.put(CACHE, key(COMPLETE, chunk), format::encode(VERSION, &(scope, backup)));
     }
 
     /// Returns no branches for an unknown node.

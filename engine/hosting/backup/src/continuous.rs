@@ -10,7 +10,6 @@ use crate::create::{Base, Occasion, save};
 use crate::order::{Lineage, is_future};
 use crate::repository::{BACKUPS, Stamp};
 use crate::run::Run;
-use crate::schedule::require_own;
 use crate::{Backups, Error};
 use estafette_api_types as wire;
 use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue};
@@ -117,9 +116,14 @@ impl Passes {
             if matches!(error, Error::Storage(_) | Error::File { .. }) {
                 self.close();
             }
+            if matches!(error, Error::Unconfirmed { .. }) {
+                backups.condition.lock().unconfirmed = Some(error.to_string());
+            }
         })?;
         metrics::gauge!("estafette_backup_continuous_duration_seconds").set(began.elapsed().as_secs_f64());
         self.record_memory();
+        backups.condition.lock().missing_shards = self.base.manifest.missing_shards.keys().copied().collect();
+        backups.condition.lock().unconfirmed = None;
         if let Some((part, _)) = self.base.lost.first() {
             let advice = "`estafette backup create` names them";
             return Err(Error::Problems(format!(
@@ -142,24 +146,24 @@ impl Passes {
             }
             absent => absent.insert(Run::open(open()?, &backups.caches, CACHE_SUFFIX, &Arc::default())?),
         };
+        backups.require_own(&run.repository)?;
         let _lock = run.repository.lock(&run.owner, false)?;
         let mut stamp = run.repository.stamp()?;
         let object = |base: &Base| format!("{BACKUPS}/{}", base.manifest.id);
         if !stamp.contains_key(&object(&self.base)) {
             self.base = Base::default();
             run.repository.check_key()?;
-            require_own(run, &backups.live)?;
         }
         stamp.retain(|name, _| self.written.iter().all(|(written, _)| written != name));
         if known.as_ref() != Some(&stamp) || self.base.manifest.id.is_empty() {
             self.lineage = Lineage::of(&run.repository.backups()?);
             let before = run.cache.known.clone();
             run.cache.sync(&run.repository)?;
-            // A pruned pack is forgotten, whereas a missing or corrupt one stays known.
-            if before
-                .iter()
-                .any(|(pack, was_usable)| *was_usable && run.cache.known.get(pack) == Some(&false))
-            {
+            // A pruned pack is forgotten, whereas a missing or corrupt one stays known. A pack of another node
+            // may have been lost before this one has listed it.
+            let is_cluster = backups.live.mail.peers().is_joined();
+            let was_usable = |pack| before.get(pack).copied().unwrap_or(is_cluster);
+            if run.cache.known.iter().any(|(pack, is_usable)| !is_usable && was_usable(pack)) {
                 self.base = Base::default();
             }
         }

@@ -26,7 +26,10 @@ pub const METRICS: &[Metric] = &[
     counter(
         Backups,
         "estafette_backup_jobs_total",
-        &[("kind", &["create", "verify", "prune", "restore", "scheduled"]), ("result", &["done", "failed"])],
+        &[
+            ("kind", &["create", "verify", "prune", "restore", "scheduled", "drill", "rekey"]),
+            ("result", &["done", "failed"]),
+        ],
         "Backup jobs that have ended.",
     ),
     counter(Backups, "estafette_backup_written_bytes_total", &[], "Bytes written to backup repositories."),
@@ -41,6 +44,24 @@ pub const METRICS: &[Metric] = &[
         "estafette_backup_continuous_duration_seconds",
         &[],
         "Duration of the last continuous backup.",
+    ),
+    gauge(
+        Backups,
+        "estafette_backup_restore_messages",
+        &[],
+        "Messages in this node's replicas while the cluster is being restored; 0 otherwise.",
+    ),
+    gauge(
+        Backups,
+        "estafette_backup_restore_missing_messages",
+        &[],
+        "Those of these messages that the node has yet to read from the backup.",
+    ),
+    counter(
+        Backups,
+        "estafette_backup_restored_bytes_total",
+        &[],
+        "Bytes of the messages that a restore of the cluster has stored on this node.",
     ),
     gauge(Backups, "estafette_backup_cache_bytes", &[], "Memory used by the continuous backup's index."),
     counter(

@@ -22,7 +22,7 @@ use estafette_storage::{Store, now_ms};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-const ERASURES: &str = "erasures";
+pub(crate) const ERASURES: &str = "erasures";
 const SWEPT: &str = "swept";
 /// The number of nightly runs for which the expiry of backups is predicted.
 const PREDICTED_NIGHTS: u64 = 3660;
@@ -116,7 +116,12 @@ fn moved_away(directory: &Directory, subject: Owner, erased: &BTreeSet<(Owner, u
 pub(crate) fn repeat(run: &Run, store: &Store) -> Result<bool, Error> {
     let mut erased = BTreeSet::new();
     let earlier_problems = run.progress.lock().problem_count;
-    for name in names(&run.repository, ERASURES)? {
+    let known = names(&run.repository, ERASURES)?;
+    for name in run.repository.written_later(ERASURES)?.into_iter().filter(|name| !known.contains(name)) {
+        let id = name.rsplit_once('-').map_or(name.as_str(), |(id, _)| id);
+        run.problem(id, "was erased after the time of --as-of; erase it again, unless an intruder did that");
+    }
+    for name in known {
         match read(&run.repository, &name) {
             Err(error) if error.is_damage() => run.problem(format!("{ERASURES}/{name}"), error),
             found => erased.extend(found?.members),

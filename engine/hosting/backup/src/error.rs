@@ -29,6 +29,17 @@ pub enum Error {
         /// How the two differ.
         reason: &'static str,
     },
+    /// The configured repository is not that of this cluster.
+    #[error(
+        "the repository {repository} {reason}. Nothing is written to it or pruned. If it is the right one, \
+         confirm that with `estafette backup adopt`"
+    )]
+    Unconfirmed {
+        /// The path or URL.
+        repository: String,
+        /// How it differs, and what to check.
+        reason: &'static str,
+    },
     /// The repository has no room. Earlier backups are intact.
     #[error("the repository {0} is full; earlier backups are intact. Free some space, or prune it")]
     Full(String),
@@ -139,6 +150,7 @@ impl Error {
             Error::Invalid(_) => "invalid-argument",
             Error::NotFound(_) => "not-in-backup",
             Error::NoKey | Error::WrongKey { .. } => "backup-key",
+            Error::Unconfirmed { .. } => "repository-unconfirmed",
             Error::Full(_) => "repository-full",
             Error::Missing(_) | Error::Corrupt { .. } | Error::Problems(_) => "damaged",
             Error::Locked(_) | Error::Busy => "backup-busy",

@@ -7,6 +7,8 @@
 //! | `backups/NAME` | a [`Manifest`] |
 //! | `checks/NAME` | a [`Check`] |
 //! | `erasures/NAME` | an [`Erased`](crate::erasure::Erased) |
+//! | `drills/last` | a [`Drill`](crate::drill::Drill) |
+//! | `identity/ID` | nothing; see [`crate::identity`] |
 //!
 //! A *field* is a length (u32 LE) and that many bytes. A node is a tag and then IDs, rows or parts. A
 //! row is three fields: its key, its value, and the ID of its blob or nothing.
@@ -16,6 +18,7 @@ use bytes::Bytes;
 use estafette_raft::GroupId;
 use estafette_record::{AsBytes, Decode, Encode, as_bytes};
 use estafette_storage::Family;
+use estafette_types::ShardId;
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
@@ -28,11 +31,16 @@ pub(crate) const ROWS: u8 = 2;
 pub(crate) const PARTS: u8 = 3;
 /// Nodes have a hash function of their own, so that no message can have the ID of a node.
 const NODE_KEY: &[u8; 32] = b"estafette backup node, version 1";
+/// The start of the ID of a pack that belongs to one shard. Its number follows (u16 BE).
+const SCOPED: &[u8; 5] = b"shard";
 
 /// The BLAKE3 hash of an item. That of a blob is its hash in the store.
 pub(crate) type Id = [u8; 32];
-/// The random name of a pack.
+/// The name of a pack: its [`Scope`], and random bytes.
 pub(crate) type PackId = [u8; 16];
+/// The shard whose trees use a pack, so that its replicas need not index the packs of other shards. `None`
+/// stands for the packs that all trees may use: those of the directory, and those of version 0.1.0.
+pub(crate) type Scope = Option<u16>;
 /// The IDs and lengths of the items of a pack.
 pub(crate) type Entries = Vec<(Id, u32)>;
 
@@ -71,6 +79,22 @@ pub(crate) struct Manifest {
     #[cbor(n(15), default)] pub(crate) inferred_lives: BTreeMap<String, u64>,
     /// The ID of the cluster, which a restore and a recovery give up; `None` for a standalone node.
     #[cbor(n(16), default, with = "as_bytes")] pub(crate) cluster: Option<[u8; 16]>,
+    /// The shards that could not be read, each with the time of the earlier state that was carried forward,
+    /// in ms since 1970. The time is 0 if no backup had the shard.
+    #[cbor(n(17), default)] pub(crate) missing_shards: BTreeMap<u32, u64>,
+}
+
+impl Manifest {
+    /// The time of the state of a shard, in ms since 1970; `None` if the backup has nothing of it.
+    pub(crate) fn time_of(&self, shard: ShardId) -> Option<u64> {
+        Some(self.missing_shards.get(&shard.0).copied().unwrap_or(self.time_ms))
+            .filter(|time_ms| *time_ms > 0)
+    }
+
+    /// The time of the oldest state in the backup, from which the margins of a restore count.
+    pub(crate) fn oldest_ms(&self) -> u64 {
+        self.missing_shards.values().copied().filter(|time_ms| *time_ms > 0).fold(self.time_ms, u64::min)
+    }
 }
 
 /// The outcome of the latest verification of a backup.
@@ -95,9 +119,24 @@ pub(crate) struct Part {
     /// so that a move to another shard changes no chunk.
     #[n(3)] pub(crate) account: Option<(u64, u64)>,
     #[cbor(n(4), with = "as_bytes")] pub(crate) root: Id,
+    /// The packs that hold its items, besides the common ones. Version 0.1.0 writes no further field.
+    #[n(5)] pub(crate) scope: Scope,
+    /// The number of the account's messages, and the size of its messages and documents in bytes.
+    #[n(6)] pub(crate) usage: Option<(u64, u64)>,
 }
 
 impl Part {
+    /// Describes a part that is not saved yet.
+    pub(crate) fn new(
+        name: String,
+        family: Family,
+        range: Range<Vec<u8>>,
+        account: Option<(u64, u64)>,
+    ) -> Part {
+        let family = family.name().to_owned();
+        Part { name, family, range, account, root: Id::default(), scope: None, usage: None }
+    }
+
     pub(crate) fn family(&self) -> Option<Family> {
         Family::ALL.into_iter().find(|family| family.name() == self.family)
     }
@@ -155,6 +194,17 @@ impl Node<'_> {
             _ => None,
         }
     }
+}
+
+/// Marks the `random` name of a new pack with its scope.
+pub(crate) fn pack_id(scope: Scope, mut random: PackId) -> PackId {
+    let mark = scope.into_iter().flat_map(|shard| SCOPED.iter().copied().chain(shard.to_be_bytes()));
+    random.iter_mut().zip(mark).for_each(|(byte, new)| *byte = new);
+    random
+}
+
+pub(crate) fn scope_of(pack: &PackId) -> Scope {
+    pack.strip_prefix(SCOPED)?.first_chunk().copied().map(u16::from_be_bytes)
 }
 
 pub(crate) fn node_id(bytes: &[u8]) -> Id {
@@ -228,6 +278,7 @@ pub fn parse_any(bytes: &[u8]) -> usize {
         nodes > 0 || Node::parse(bytes).is_some(),
         decode::<Manifest>(bytes).is_some(),
         decode::<Check>(bytes).is_some(),
+        decode::<crate::drill::Drill>(bytes).is_some(),
         decode::<crate::erasure::Erased>(bytes).is_some(),
         decode::<AsBytes<(PackId, Entries)>>(bytes).is_some(),
     ];

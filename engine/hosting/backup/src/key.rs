@@ -42,8 +42,9 @@ pub(crate) fn check_size(plain: &[u8], max_bytes: usize) -> io::Result<()> {
     }
 }
 
-/// The key of a repository; `None` if it is not encrypted.
-pub(crate) struct Key(pub(crate) Option<Identity>);
+/// The keys of a repository, of which the first encrypts and all decrypt. Without any, it is not encrypted.
+#[derive(Default)]
+pub(crate) struct Key(Vec<Identity>);
 
 impl Key {
     pub(crate) fn read(path: &Path) -> Result<Key, Error> {
@@ -55,24 +56,66 @@ impl Key {
         Key::parse(&text).ok_or_else(invalid)
     }
 
-    /// Finds the identity in the text of a key file.
+    /// Finds the identities in the text of a key file, or of the setting, where spaces may separate them.
     pub(crate) fn parse(text: &str) -> Option<Key> {
-        text.lines().find_map(|line| line.trim().parse().ok()).map(|identity| Key(Some(identity)))
+        let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+        let all: Vec<Identity> =
+            lines.flat_map(str::split_whitespace).filter_map(|word| word.parse().ok()).collect();
+        (!all.is_empty()).then_some(Key(all))
     }
 
-    pub(crate) fn seal(&self, plain: &[u8]) -> io::Result<Vec<u8>> {
-        let mut compressor = zstd::bulk::Compressor::new(LEVEL)?;
-        compressor.include_checksum(true)?;
-        let compressed = compressor.compress(plain)?;
-        match &self.0 {
+    /// The text from which [`Key::parse`] makes this key again.
+    pub(crate) fn text(&self) -> String {
+        Vec::from_iter(self.0.iter().map(|identity| identity.to_string().expose_secret().to_owned()))
+            .join("\n")
+    }
+
+    pub(crate) fn encrypts(&self) -> bool {
+        !self.0.is_empty()
+    }
+
+    /// Identifies the key that encrypts, without revealing it.
+    pub(crate) fn fingerprint(&self) -> u64 {
+        let text = self.0.first().map(|identity| identity.to_string().expose_secret().to_owned());
+        let hash =
+            blake3::derive_key("Estafette backup key fingerprint 1", text.unwrap_or_default().as_bytes());
+        hash.first_chunk().copied().map_or(0, u64::from_be_bytes)
+    }
+
+    /// Returns the compressed content, and the place of the key that has opened it.
+    fn decrypt(&self, sealed: &[u8]) -> Result<(Vec<u8>, usize), age::DecryptError> {
+        for (place, identity) in self.0.iter().enumerate() {
+            match age::decrypt(identity, sealed) {
+                Err(age::DecryptError::NoMatchingKeys) => {}
+                result => return result.map(|compressed| (compressed, place)),
+            }
+        }
+        Err(age::DecryptError::NoMatchingKeys)
+    }
+
+    fn encrypt(&self, compressed: Vec<u8>) -> io::Result<Vec<u8>> {
+        match self.0.first() {
             Some(identity) => age::encrypt(&identity.to_public(), &compressed).map_err(io::Error::other),
             None => Ok(compressed),
         }
     }
 
+    /// Encrypts an object with the first key; `None` if it has that key already.
+    pub(crate) fn rekey(&self, sealed: &[u8]) -> io::Result<Option<Vec<u8>>> {
+        let (compressed, place) = self.decrypt(sealed).map_err(io::Error::other)?;
+        (place > 0).then(|| self.encrypt(compressed)).transpose()
+    }
+
+    pub(crate) fn seal(&self, plain: &[u8]) -> io::Result<Vec<u8>> {
+        let mut compressor = zstd::bulk::Compressor::new(LEVEL)?;
+        compressor.include_checksum(true)?;
+        self.encrypt(compressor.compress(plain)?)
+    }
+
     pub(crate) fn open(&self, sealed: &[u8], max_bytes: usize) -> io::Result<Vec<u8>> {
-        let decrypted = self.0.as_ref().map(|identity| age::decrypt(identity, sealed));
-        let decrypted = decrypted.transpose().map_err(io::Error::other)?;
+        let decrypted =
+            self.encrypts().then(|| self.decrypt(sealed)).transpose().map_err(io::Error::other)?;
+        let decrypted = decrypted.map(|(compressed, _)| compressed);
         let decoder = zstd::Decoder::with_buffer(decrypted.as_deref().unwrap_or(sealed))?;
         let mut plain = Vec::new();
         decoder.take(max_bytes as u64 + 1).read_to_end(&mut plain)?;
@@ -81,13 +124,11 @@ impl Key {
 
     /// Explains why an object is not for this key; `None` if it is, or if it is merely corrupt.
     pub(crate) fn mismatch(&self, sealed: &[u8]) -> Option<&'static str> {
-        match &self.0 {
+        match self.0.first() {
             None => sealed.starts_with(AGE_MAGIC).then_some("it is encrypted; give its key with --key-file"),
             Some(_) if sealed.starts_with(ZSTD_MAGIC) => Some("it is not encrypted; use --no-encryption"),
-            Some(identity) => {
-                matches!(age::decrypt(identity, sealed), Err(age::DecryptError::NoMatchingKeys))
-                    .then_some("it was encrypted with another key")
-            }
+            Some(_) => matches!(self.decrypt(sealed), Err(age::DecryptError::NoMatchingKeys))
+                .then_some("it was encrypted with another key"),
         }
     }
 }
@@ -99,7 +140,7 @@ mod tests {
     #[test]
     fn no_flipped_bit_or_truncation_yields_other_bytes() {
         let plain = b"Subject: a message\r\n\r\nwith a body".repeat(3);
-        for key in [Key(None), Key(Some(Identity::generate()))] {
+        for key in [Key::default(), Key(vec![Identity::generate()])] {
             let sealed = key.seal(&plain).unwrap();
             assert_eq!(key.open(&sealed, plain.len()).unwrap(), plain);
             assert!(key.open(&sealed, plain.len() - 1).is_err());

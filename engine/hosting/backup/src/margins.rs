@@ -9,6 +9,8 @@ use crate::Error;
 use crate::repository::{LOCKS, RESTORED, Repository};
 use crate::run::Run;
 use estafette_mailbox::backup::Reopening;
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 
 /// The record of an installation is wider by this time, so that it covers the job's other accounts.
 const JOB_MS: u64 = 3_600_000;
@@ -35,7 +37,9 @@ impl Restored {
 }
 
 fn recorded(repository: &Repository) -> Result<Vec<Restored>, Error> {
-    Ok(repository.list(LOCKS)?.iter().filter_map(|one| Restored::named(&one.name)).collect())
+    let mut names = BTreeSet::from_iter(repository.written_later(LOCKS)?);
+    names.extend(repository.list(LOCKS)?.into_iter().map(|one| one.name));
+    Ok(names.iter().filter_map(|name| Restored::named(name)).collect())
 }
 
 /// Lists the times of the recorded restores, in ms since 1970.
@@ -70,9 +74,9 @@ pub(crate) fn reserve(run: &Run, how: Reopening, state_ms: u64) -> Result<Reopen
 
 /// Records the margin of an installed account, unless an earlier record of the job covers it.
 pub(crate) fn record_installation(run: &Run, how: Reopening, state_ms: u64) {
-    if how.margin_ms() > run.recorded_margin_ms.get() {
+    if how.margin_ms() > run.recorded_margin_ms.load(Ordering::Relaxed) {
         let margin_ms = how.margin_ms().saturating_add(JOB_MS);
-        run.recorded_margin_ms.set(margin_ms);
+        run.recorded_margin_ms.store(margin_ms, Ordering::Relaxed);
         record(run, Restored { time_ms: how.now_ms, state_ms, margin_ms });
     }
 }

@@ -1,6 +1,9 @@
-//! The commands that work without a server. They write only the record of a restore to the repository.
+//! The commands that work without a server. They write only the record and the pin of a restore to the
+//! repository.
 
+use crate::cluster_restore::Access;
 use crate::format::{LogPosition, Manifest};
+use crate::rebuild::{FindColdPacks, Sources};
 use crate::refill::verify_shards;
 use crate::repository::{Environment, LATEST};
 use crate::run::{Progress, Run, require_format};
@@ -23,7 +26,7 @@ use tokio::runtime::Runtime;
 pub struct FoundBackup {
     /// The ID of the backup.
     pub id: String,
-    /// Its time in ms since 1970.
+    /// The time of its oldest shard, in ms since 1970.
     pub time_ms: u64,
     /// The ID of its cluster; `None` if a standalone node or version 0.1.0 has taken it.
     pub cluster: Option<[u8; 16]>,
@@ -74,14 +77,22 @@ impl Offline {
         })
     }
 
-    /// Restores everything into an empty data directory.
-    pub fn rebuild(&self, location: &wire::BackupLocation, options: &Rebuild) -> wire::BackupJob {
+    /// Restores into an empty data directory.
+    pub fn rebuild(
+        &self,
+        location: &wire::BackupLocation,
+        options: &Rebuild,
+        find_cold_packs: FindColdPacks<'_>,
+    ) -> wire::BackupJob {
         job(wire::BackupJobKind::Restore, |progress| {
             options.require_empty()?;
             options.sealing.check_file()?;
             let created = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&options.data);
             created.map_err(Error::file(&options.data))?;
-            self.run(location, &options.data, progress, |run| options.run(run))
+            self.run(location, &options.data, progress, |run| {
+                let access = Access::of(&self.environment.settings.get(), location, &run.repository)?;
+                options.run(run, &Sources { access, find_cold_packs })
+            })
         })
     }
 
@@ -97,8 +108,9 @@ impl Offline {
     ) -> Result<FoundBackup, Error> {
         let manifest = self.environment.open(location)?.manifest(backup.or(Some(LATEST)))?;
         require_format(&manifest)?;
-        let Manifest { id, time_ms, cluster, positions, data_key, .. } = manifest;
-        match data_key == *key {
+        let time_ms = manifest.oldest_ms();
+        let Manifest { id, cluster, positions, data_key, .. } = manifest;
+        match data_key.id() == key.id() {
             true => Ok(FoundBackup { id, time_ms, cluster, positions }),
             false => Err(Error::Invalid(format!("the backup {id} belongs to another cluster"))),
         }
@@ -115,7 +127,9 @@ impl Offline {
         data: &Path,
         shards: &[ShardId],
     ) -> Result<(), Error> {
-        match self.run(location, data, &Progress::default(), |run| verify_shards(run, backup, shards)) {
+        let verify =
+            |run: &mut Run| run.select(Some(backup)).and_then(|found| verify_shards(run, &found, shards));
+        match self.run(location, data, &Progress::default(), verify) {
             Err(error) if error.is_damage() => Err(Error::Problems(format!(
                 "the backup cannot replace an older replica, and nothing was changed: {error}; \
                  choose another --backup, or use --no-backup"

@@ -9,20 +9,20 @@
 //! The continuous backup must go on meanwhile. A prune therefore marks under the shared lock, and sweeps
 //! in short turns under the exclusive one. Each turn first marks what newer backups have added.
 
-use crate::Error;
 use crate::cache::{Buffer, SCRATCH};
 use crate::continuous::Passes;
-use crate::format::{Id, Node, PackId};
+use crate::format::{Id, Node, PackId, Scope, scope_of};
 use crate::order::is_future;
 use crate::repository::{BACKUPS, CHECKS, DAMAGED, Found, INDEX, PACKS, object};
 use crate::run::Run;
 use crate::walk::{Walk, mark_key};
 use crate::writer::Writer;
+use crate::{Error, pin};
 use estafette_api_types as wire;
 use estafette_storage::Read;
 use parking_lot::{Mutex, MutexGuard};
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 pub(crate) const DAY_MS: u64 = 24 * 3600 * 1000;
@@ -86,13 +86,16 @@ pub(crate) fn prune(run: &mut Run, retention: &Retention<'_>, turn: &Mutex<Passe
         run.repository.delete_unfinished()?;
         Ok(run.cache.known.keys().copied().collect())
     })?;
-    let mut sweep = Sweep { marks: run.next_number(), unexamined, ..Sweep::default() };
+    let mut sweep = Sweep { marks: Marks::new(run), unexamined, ..Sweep::default() };
     let shared = run.repository.lock(&run.owner, false)?;
     // The packs of a backup are written before its manifest, so they are listed after it.
     let backups = run.repository.backups()?;
     run.cache.sync(&run.repository)?;
-    sweep.erasures = crate::erasure::unswept(run, &backups)?;
-    mark(run, sweep.marks, backups)?;
+    // A pinned backup may have no manifest, and may hold any erased data.
+    if pin::list(&run.repository)?.is_empty() {
+        sweep.erasures = crate::erasure::unswept(run, &backups)?;
+    }
+    mark(run, &mut sweep.marks, backups)?;
     drop(shared);
     while exclusively(run, turn, |run| sweep.turn(run))? {
         fail::fail_point!("prune::between_turns");
@@ -112,10 +115,46 @@ fn exclusively<T>(
     result
 }
 
+/// The numbers of the sets of needed items in the scratch space.
+#[derive(Default)]
+struct Marks {
+    /// The items that any tree needs.
+    all: u32,
+    /// The items that the trees of each scope need.
+    by_scope: BTreeMap<Scope, u32>,
+}
+
+impl Marks {
+    fn new(run: &Run) -> Marks {
+        Marks { all: run.next_number(), by_scope: BTreeMap::new() }
+    }
+
+    /// Whether a tree needs the copy of an item in `pack`. The packs of each shard keep one copy for its
+    /// trees, and the common packs one for all. A needed item keeps a copy even if none is in its place.
+    fn needs(&self, run: &Run, id: &Id, pack: &PackId) -> Result<bool, Error> {
+        let is_in = |set: u32| Ok::<_, Error>(run.cache.store.read(SCRATCH, &mark_key(set, id))?.is_some());
+        if !is_in(self.all)? {
+            return Ok(false);
+        }
+        let mut kept = Vec::new();
+        for (scope, copy) in run.cache.locate_by_scope(id)? {
+            if scope.is_none() || self.by_scope.get(&scope).map_or(Ok(false), |set| is_in(*set))? {
+                kept.push(copy);
+            }
+        }
+        let best = run.cache.locate(id)?;
+        if !kept.iter().any(|copy| run.cache.is_usable(copy)) {
+            return Ok(best == Some(*pack));
+        }
+        // A damaged copy is of no use beside an intact one.
+        Ok(kept.contains(pack) && run.cache.is_usable(pack))
+    }
+}
+
 /// The remaining work on the packs. Those to rewrite come with their sizes.
 #[derive(Default)]
 struct Sweep {
-    marks: u32,
+    marks: Marks,
     unexamined: Vec<PackId>,
     sparse: Vec<(PackId, u64)>,
     small: Vec<(PackId, u64)>,
@@ -126,7 +165,7 @@ struct Sweep {
 impl Sweep {
     /// Returns whether work is left.
     fn turn(&mut self, run: &mut Run) -> Result<bool, Error> {
-        mark(run, self.marks, run.repository.backups()?)?;
+        mark(run, &mut self.marks, run.repository.backups()?)?;
         run.repository.announce_prune()?;
         // Another node may have pruned since the last turn.
         self.unexamined.retain(|pack| run.cache.known.contains_key(pack));
@@ -145,7 +184,7 @@ impl Sweep {
     /// Examines one pack, or rewrites some. Returns whether there was anything to do.
     fn step(&mut self, run: &mut Run) -> Result<bool, Error> {
         if let Some(pack) = self.unexamined.pop() {
-            let (needed, percent) = needed(run, self.marks, &pack)?;
+            let (needed, percent) = needed(run, &self.marks, &pack)?;
             let entries = run.cache.entries(&pack)?;
             let bytes = entries.iter().map(|(_, len)| u64::from(*len)).sum();
             let may_hold_erased = !self.erasures.is_empty() && needed.len() < entries.len();
@@ -160,9 +199,12 @@ impl Sweep {
             }
             return Ok(true);
         }
-        if self.small.len() >= SMALL_PACKS_MIN {
-            self.sparse.append(&mut self.small);
-        }
+        self.small.sort_by_key(|(pack, _)| scope_of(pack));
+        let by_scope = self.small.chunk_by(|(one, _), (other, _)| scope_of(one) == scope_of(other));
+        self.sparse.extend(by_scope.filter(|packs| packs.len() >= SMALL_PACKS_MIN).flatten());
+        self.small.clear();
+        // Only packs of one scope can be joined.
+        self.sparse.sort_by_key(|(pack, _)| scope_of(pack));
         let mut packs = Vec::new();
         let mut total = 0;
         while let Some((pack, bytes)) =
@@ -171,7 +213,7 @@ impl Sweep {
             packs.push(pack);
             total += bytes;
         }
-        repack(run, self.marks, &packs)?;
+        repack(run, &self.marks, &packs)?;
         Ok(!packs.is_empty())
     }
 }
@@ -180,7 +222,7 @@ impl Sweep {
 fn expire(run: &Run, retention: &Retention<'_>) -> Result<(), Error> {
     let backups = run.repository.backups()?;
     let ids = || backups.iter().map(|found| &found.summary.id);
-    let expired: Vec<String> = match *retention {
+    let mut expired: Vec<String> = match *retention {
         Retention::AllBut(named) => match named.iter().find(|name| ids().all(|id| id != *name)) {
             Some(name) => return Err(Error::NotFound(format!("the repository has no backup '{name}'"))),
             None => named.to_vec(),
@@ -198,6 +240,15 @@ fn expire(run: &Run, retention: &Retention<'_>) -> Result<(), Error> {
             outdated(&Vec::from_iter(readable.map(|found| &found.summary)), daily, weekly, now_ms)
         }
     };
+    for (object, root) in pin::list(&run.repository)? {
+        let is_pinned = |found: &&Found| found.manifest.as_ref().is_ok_and(|manifest| manifest.parts == root);
+        let pinned = Vec::from_iter(backups.iter().filter(is_pinned).map(|found| &found.summary.id));
+        if matches!(retention, Retention::AllBut(named) if pinned.iter().any(|id| named.contains(id))) {
+            return Err(Error::Invalid(format!("the backup is kept, because {}", pin::explain(&object))));
+        }
+        expired.retain(|id| !pinned.contains(&id));
+        run.left_out("a backup is kept", pin::explain(&object));
+    }
     for id in &expired {
         run.repository.delete(&format!("{CHECKS}/{id}"))?;
         run.repository.delete(&format!("{BACKUPS}/{id}"))?;
@@ -206,13 +257,11 @@ fn expire(run: &Run, retention: &Retention<'_>) -> Result<(), Error> {
     Ok(())
 }
 
-/// Marks the items of the backups in the scratch space. Trees that are marked already are not read.
-fn mark(run: &Run, marks: u32, backups: Vec<Found>) -> Result<(), Error> {
+/// Marks the items of the backups and the pins in the scratch space. Trees that are marked already are not read.
+fn mark(run: &Run, marks: &mut Marks, backups: Vec<Found>) -> Result<(), Error> {
     let mut buffer = Buffer::new(&run.cache.store);
     let mut contents = Walk::new(run);
-    let mut walk = Walk::new(run);
-    contents.skipped = Some(marks);
-    walk.skipped = Some(marks);
+    contents.skipped = Some(marks.all);
     let mut unreadable = Vec::new();
     for Found { summary, manifest, .. } in backups {
         match manifest {
@@ -220,27 +269,38 @@ fn mark(run: &Run, marks: u32, backups: Vec<Found>) -> Result<(), Error> {
             Err(error) => unreadable.push((summary.id, error)),
         }
     }
+    for (_, root) in pin::list(&run.repository)? {
+        contents.want_tree(0, &root)?;
+    }
+    let mut walks = BTreeMap::<u32, Walk<'_>>::new();
     contents.nodes(|_, _, id, node| {
-        buffer.batch()?.put(SCRATCH, mark_key(marks, id), []);
+        buffer.batch()?.put(SCRATCH, mark_key(marks.all, id), []);
         let parts = if let Node::Parts(parts) = node { parts.as_slice() } else { &[] };
-        parts.iter().try_for_each(|part| walk.want_tree(0, &part.root))
+        parts.iter().try_for_each(|part| {
+            let set = *marks.by_scope.entry(part.scope).or_insert_with(|| run.next_number());
+            let walk = walks.entry(set).or_insert_with(|| Walk::new(run));
+            walk.skipped = Some(set);
+            walk.want_tree(0, &part.root)
+        })
     })?;
-    walk.nodes(|_, _, id, node| {
-        let rows = if let Node::Rows(rows) = node { rows.as_slice() } else { &[] };
-        let batch = buffer.batch()?;
-        rows.iter()
-            .filter_map(|row| row.blob)
-            .chain([*id])
-            .for_each(|id| batch.put(SCRATCH, mark_key(marks, &id), []));
-        Ok(())
-    })?;
+    for (set, walk) in &mut walks {
+        walk.nodes(|_, _, id, node| {
+            let rows = if let Node::Rows(rows) = node { rows.as_slice() } else { &[] };
+            let batch = buffer.batch()?;
+            for id in rows.iter().filter_map(|row| row.blob).chain([*id]) {
+                batch.put(SCRATCH, mark_key(*set, &id), []);
+                batch.put(SCRATCH, mark_key(marks.all, &id), []);
+            }
+            Ok(())
+        })?;
+    }
     buffer.flush()?;
-    if unreadable.is_empty() && contents.broken.is_empty() && walk.broken.is_empty() {
+    let walks = Vec::from_iter(walks.into_values().chain([contents]));
+    if unreadable.is_empty() && walks.iter().all(|walk| walk.broken.is_empty()) {
         return Ok(());
     }
     unreadable.into_iter().for_each(|(id, error)| run.problem(id, error));
-    contents.report(&[]);
-    walk.report(&[]);
+    walks.iter().for_each(|walk| walk.report(&[]));
     Err(Error::Problems(
         "no data was deleted, because it is unknown what a damaged backup needs; find it with \
          `estafette backup verify`, and delete it with `estafette backup prune --forget ID`"
@@ -249,16 +309,14 @@ fn mark(run: &Run, marks: u32, backups: Vec<Found>) -> Result<(), Error> {
 }
 
 /// The marked items that would be read from this pack, and their percentage of its bytes.
-fn needed(run: &Run, marks: u32, pack: &PackId) -> Result<(Vec<Id>, u64), Error> {
+fn needed(run: &Run, marks: &Marks, pack: &PackId) -> Result<(Vec<Id>, u64), Error> {
     run.repository.tick()?;
     let mut needed = Vec::new();
     let mut used = 0;
     let mut total = 1;
     for (id, len) in run.cache.entries(pack)? {
         total += u64::from(len);
-        if run.cache.store.read(SCRATCH, &mark_key(marks, &id))?.is_some()
-            && run.cache.locate(&id)? == Some(*pack)
-        {
+        if marks.needs(run, &id, pack)? {
             used += u64::from(len);
             needed.push(id);
         }
@@ -276,7 +334,7 @@ fn delete(run: &mut Run, pack: &PackId) -> Result<(), Error> {
     run.cache.forget(pack)
 }
 
-fn repack(run: &mut Run, marks: u32, packs: &[PackId]) -> Result<(), Error> {
+fn repack(run: &mut Run, marks: &Marks, packs: &[PackId]) -> Result<(), Error> {
     let wanted = packs.iter().map(|pack| Ok((pack, needed(run, marks, pack)?.0)));
     let wanted = wanted.collect::<Result<Vec<_>, Error>>()?;
     let mut writer = Writer::new(&run.repository, &mut run.cache);
@@ -287,6 +345,7 @@ fn repack(run: &mut Run, marks: u32, packs: &[PackId]) -> Result<(), Error> {
             items => items.unwrap_or_default(),
         };
         let found: Option<Vec<_>> = ids.iter().map(|id| items.get_key_value(id)).collect();
+        writer.set_scope(scope_of(pack))?;
         for (id, (is_node, item)) in found.iter().flatten() {
             writer.add(**id, *is_node, &[item])?;
         }
@@ -324,6 +383,7 @@ mod tests {
             checked_ms: None,
             rank: 0,
             future: false,
+            missing_shards: Vec::new(),
         };
         let all: Vec<_> = (0..110).rev().map(backup).collect();
         let kept = Vec::from_iter(kept(&Vec::from_iter(&all), 7, 4)).join(" ");

@@ -31,6 +31,9 @@ impl Backups {
         let test = move || {
             let repository = environment.open(&wire::BackupLocation::default())?;
             repository.test_access()?;
+            if repository.lock_period_ms > 0 {
+                crate::object_lock::require_support(&repository)?;
+            }
             let backups = repository.backups()?.len();
             Ok(format!("{} can be read and written. Backups in it: {backups}.", repository.name))
         };

@@ -19,7 +19,7 @@ use estafette_egress::Net;
 use estafette_raft::Clock;
 use estafette_record::{AsBytes, Record};
 use estafette_storage::now_ms;
-use estafette_types::Current;
+use estafette_types::{Current, ShardId};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
@@ -44,6 +44,10 @@ pub(crate) const CONTINUOUS: &str = "-continuous";
 pub(crate) const LATEST: &str = "latest";
 /// The end of the name of the [record of a restore](crate::margins).
 pub(crate) const RESTORED: &str = ".restored";
+/// The end of the name of a [pin](crate::pin).
+pub(crate) const PINNED: &str = ".pinned";
+/// The end of the name of the record of the last [extension of the object locks](crate::object_lock).
+pub(crate) const RETAINED: &str = ".retained";
 pub(crate) const LOCKS: &str = "locks";
 const EXCLUSIVE: &str = ".exclusive";
 
@@ -108,10 +112,14 @@ pub(crate) struct Environment {
 pub(crate) struct Repository {
     /// The path or URL.
     pub(crate) name: String,
+    /// Whether it is the repository of the settings.
+    pub(crate) is_configured: bool,
     /// The number of packs that are decoded at once.
     pub(crate) readers: usize,
-    target: Target,
-    key: Key,
+    pub(crate) target: Target,
+    pub(crate) key: Key,
+    /// The setting `backup.object_lock` in ms, if it applies to this repository; otherwise 0.
+    pub(crate) lock_period_ms: u64,
     cancelled: Arc<AtomicBool>,
     clock: Option<Arc<Clock>>,
     /// The lock object, and its last write.
@@ -159,9 +167,16 @@ impl Found {
             checked_ms,
             rank: 0,
             future: is_future(time_ms, now_ms),
+            missing_shards: manifest.as_ref().map(missing_shards).unwrap_or_default(),
         };
         Found { summary, manifest, life: 0 }
     }
+}
+
+fn missing_shards(manifest: &Manifest) -> Vec<wire::MissingShard> {
+    let describe =
+        |shard: &u32| wire::MissingShard { shard: *shard, time_ms: manifest.time_of(ShardId(*shard)) };
+    manifest.missing_shards.keys().map(describe).collect()
 }
 
 /// Releases a lock when it is dropped.
@@ -194,7 +209,24 @@ impl Environment {
                 return Err(Error::Invalid(format!("'{name}' is neither an absolute path nor an s3:// URL")));
             }
         };
-        self.open_target(name, target, location)
+        let Some(time_ms) = location.as_of_ms else { return self.open_target(name, target, location) };
+        let no_versions =
+            || Error::Invalid("only a repository in S3 can be read as of an earlier time".to_owned());
+        let target = target.into_past(time_ms).ok_or_else(no_versions)?;
+        self.open_target(&format!("{name} as of {}", crate::run::describe_time(time_ms)), target, location)
+    }
+
+    /// Reads the key of a repository.
+    pub(crate) fn key(&self, location: &wire::BackupLocation) -> Result<Key, Error> {
+        let settings = self.settings.get();
+        match &location.key_file {
+            Some(file) => Key::read(Path::new(file)),
+            None if location.no_encryption || !settings.encrypt => Ok(Key::default()),
+            None if settings.key_file.as_os_str().is_empty() => {
+                Key::parse(&settings.key.0).ok_or(Error::NoKey)
+            }
+            None => Key::read(&settings.key_file),
+        }
     }
 
     /// Opens the repository in `target` with the key of `location`.
@@ -205,21 +237,27 @@ impl Environment {
         location: &wire::BackupLocation,
     ) -> Result<Repository, Error> {
         let settings = self.settings.get();
-        let key = match &location.key_file {
-            Some(file) => Key::read(Path::new(file))?,
-            None if location.no_encryption || !settings.encrypt => Key(None),
-            None if settings.key_file.as_os_str().is_empty() => {
-                Key::parse(&settings.key.0).ok_or(Error::NoKey)?
-            }
-            None => Key::read(&settings.key_file)?,
-        };
+        let key = self.key(location)?;
         let name = name.trim_end_matches('/').to_owned();
         let cancelled = Arc::clone(&self.cancelled);
         let lock = Mutex::default();
         let written_bytes = AtomicU64::new(0);
         let readers = crate::run::threads();
         let clock = self.clock.clone();
-        let repository = Repository { name, readers, target, key, cancelled, clock, lock, written_bytes };
+        let is_configured = name == settings.repository.trim_end_matches('/');
+        let lock_period_ms = if is_configured { settings.object_lock.millis() } else { 0 };
+        let repository = Repository {
+            name,
+            is_configured,
+            readers,
+            target,
+            key,
+            lock_period_ms,
+            cancelled,
+            clock,
+            lock,
+            written_bytes,
+        };
         repository.check_key()?;
         Ok(repository)
     }
@@ -265,7 +303,7 @@ impl Repository {
     }
 
     pub(crate) fn is_encrypted(&self) -> bool {
-        self.key.0.is_some()
+        self.key.encrypts()
     }
 
     /// The best estimate of the time, in ms since 1970. A prune must not rely on it.
@@ -277,7 +315,12 @@ impl Repository {
         self.written_bytes.load(Ordering::Relaxed)
     }
 
-    fn failure(&self, object: &str, error: &io::Error) -> Error {
+    /// Counts what other nodes have written for this job.
+    pub(crate) fn add_written_bytes(&self, bytes: u64) {
+        self.written_bytes.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    pub(crate) fn failure(&self, object: &str, error: &io::Error) -> Error {
         let repository = self.name.clone();
         match error.kind() {
             ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Error::Full(repository),
@@ -286,7 +329,7 @@ impl Repository {
     }
 
     /// Attributes a failed write to the repository's folder, if that could not be created.
-    fn blame_folder(&self, error: Error) -> Error {
+    pub(crate) fn blame_folder(&self, error: Error) -> Error {
         match (&self.target, error) {
             (Target::Folder(root), Error::Access { reason, .. }) if !root.exists() => {
                 let text = format!(
@@ -309,7 +352,7 @@ impl Repository {
         let lease = lease(object);
         let is_due = (lease.renewal_ms..lease.given_up_ms).contains(&renewal.age_ms());
         if is_due {
-            self.require_object_of_lock(object)?;
+            self.require_lock(object)?;
             self.target.put(object, Vec::new()).map_err(|error| self.failure(object, &error))?;
         }
         // The renewal itself may have stalled.
@@ -324,10 +367,16 @@ impl Repository {
 
     /// Fails if this job has taken a lock, and another has deleted it as stale.
     pub(crate) fn confirm_lock(&self) -> Result<(), Error> {
-        self.lock.lock().as_ref().map_or(Ok(()), |(object, _)| self.require_object_of_lock(object))
+        self.lock.lock().as_ref().map_or(Ok(()), |(object, _)| self.require_lock(object))
     }
 
-    fn require_object_of_lock(&self, object: &str) -> Result<(), Error> {
+    /// The lock object of this job, if it has taken one.
+    pub(crate) fn held_lock(&self) -> Option<String> {
+        self.lock.lock().as_ref().map(|(object, _)| object.clone())
+    }
+
+    /// Fails unless a lock object exists.
+    pub(crate) fn require_lock(&self, object: &str) -> Result<(), Error> {
         self.target.get(object).map(drop).map_err(|error| match error.kind() {
             ErrorKind::NotFound => Error::LockExpired,
             _ => self.failure(object, &error),
@@ -348,7 +397,8 @@ impl Repository {
         self.put(&own, Vec::new()).map_err(|error| self.blame_folder(error))?;
         let all = self.list(LOCKS)?;
         let now_ms = all.iter().find(|one| one.name == name).ok_or(Error::Missing(own))?.modified_ms;
-        let is_lock = |name: &str| !name.ends_with(PRUNED) && !name.ends_with(RESTORED);
+        let is_lock =
+            |name: &str| [PRUNED, RESTORED, PINNED, RETAINED].iter().all(|end| !name.ends_with(end));
         for other in all.iter().filter(|other| other.name != name && is_lock(&other.name)) {
             let object = format!("{LOCKS}/{}", other.name);
             // A lock from the future would otherwise stay until its time has come.
@@ -362,7 +412,7 @@ impl Repository {
         Ok(lock)
     }
 
-    fn get(&self, object: &str) -> Result<bytes::Bytes, Error> {
+    pub(crate) fn get(&self, object: &str) -> Result<bytes::Bytes, Error> {
         self.tick()?;
         self.target.get(object).map_err(|error| match error.kind() {
             ErrorKind::NotFound => Error::Missing(object.to_owned()),
@@ -374,7 +424,13 @@ impl Repository {
     pub(crate) fn put(&self, object: &str, bytes: Vec<u8>) -> Result<(), Error> {
         self.tick()?;
         let len = bytes.len() as u64;
-        self.target.put(object, bytes).map_err(|error| self.failure(object, &error))?;
+        let written = match crate::object_lock::until_ms(self, object) {
+            Some(until_ms) => {
+                self.target.ask_bucket(async |bucket| bucket.put_locked(object, bytes.into(), until_ms).await)
+            }
+            None => self.target.put(object, bytes),
+        };
+        written.map_err(|error| self.failure(object, &error))?;
         self.written_bytes.fetch_add(len, Ordering::Relaxed);
         metrics::counter!("estafette_backup_written_bytes_total").increment(len);
         Ok(())
@@ -392,6 +448,11 @@ impl Repository {
 
     pub(crate) fn list(&self, kind: &str) -> Result<Vec<Listed>, Error> {
         Ok(self.list_all(kind)?.into_iter().filter(|one| !one.name.ends_with(UNFINISHED)).collect())
+    }
+
+    /// Names the objects of a kind that `--as-of` hides. An intruder may have written them.
+    pub(crate) fn written_later(&self, kind: &str) -> Result<Vec<String>, Error> {
+        self.target.written_later(kind).map_err(|error| self.failure(kind, &error))
     }
 
     /// Lists the objects that are named after packs, with their sizes.
@@ -509,6 +570,7 @@ impl Repository {
             encrypted: self.is_encrypted(),
             items,
             continuous,
+            drill: crate::drill::last(self)?,
             ..wire::BackupList::default()
         })
     }

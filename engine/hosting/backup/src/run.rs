@@ -6,15 +6,19 @@ use crate::format::{Id, Manifest, Node, PackId, Part};
 use crate::repository::{Lock, PACKS, Repository, object};
 use estafette_api_types as wire;
 use parking_lot::Mutex;
-use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::time::{Duration, UNIX_EPOCH};
 
 /// The number of problems, of created objects, and of intended differences, that a result lists.
 const REPORTED_MAX: usize = 1_000;
 /// The bounds of the number of packs that are encoded or decoded at once.
 const THREADS: (usize, usize) = (2, 4);
+
+/// The number of requests for small objects that run at once. They mostly wait for the service.
+pub(crate) const SMALL_REQUESTS: usize = 16;
 
 /// The file beside the caches that holds their name in locks.
 const OWNER_FILE: &str = "owner";
@@ -31,8 +35,8 @@ pub(crate) struct Run {
     pub(crate) owner: String,
     pub(crate) progress: Progress,
     /// The widest margin that the job has recorded for an installed account.
-    pub(crate) recorded_margin_ms: Cell<u64>,
-    last_number: Cell<u32>,
+    pub(crate) recorded_margin_ms: AtomicU64,
+    last_number: AtomicU32,
 }
 
 impl Run {
@@ -65,8 +69,8 @@ impl Run {
             cache,
             owner,
             progress: Arc::clone(progress),
-            recorded_margin_ms: Cell::new(0),
-            last_number: Cell::new(0),
+            recorded_margin_ms: AtomicU64::new(0),
+            last_number: AtomicU32::new(0),
         })
     }
 
@@ -87,7 +91,7 @@ impl Run {
 
     /// A number that sets some rows of the scratch space apart from all others.
     pub(crate) fn next_number(&self) -> u32 {
-        self.last_number.replace(self.last_number.get() + 1) + 1
+        self.last_number.fetch_add(1, Ordering::Relaxed) + 1
     }
 
     pub(crate) fn problem(&self, object: impl ToString, reason: impl ToString) {
@@ -103,13 +107,7 @@ impl Run {
     /// Reports an intended difference from the backup, which does not fail the job. Anything that is
     /// missing without a later decision against it is a [`Run::problem`].
     pub(crate) fn left_out(&self, object: impl ToString, reason: impl ToString) {
-        let mut result = self.progress.lock();
-        result.left_out_count += 1;
-        if result.left_out.len() < REPORTED_MAX {
-            result
-                .left_out
-                .push(wire::BackupProblem { object: object.to_string(), reason: reason.to_string() });
-        }
+        left_out(&self.progress, object, reason);
     }
 
     pub(crate) fn created(&self, name: impl ToString) {
@@ -161,6 +159,15 @@ impl Run {
     }
 }
 
+/// See [`Run::left_out`].
+pub(crate) fn left_out(progress: &Progress, object: impl ToString, reason: impl ToString) {
+    let mut result = progress.lock();
+    result.left_out_count += 1;
+    if result.left_out.len() < REPORTED_MAX {
+        result.left_out.push(wire::BackupProblem { object: object.to_string(), reason: reason.to_string() });
+    }
+}
+
 /// Reads the name of this node in locks, or makes one up.
 fn owner(file: &Path) -> Result<String, Error> {
     static CREATING: Mutex<()> = Mutex::new(());
@@ -179,6 +186,14 @@ pub(crate) fn require_format(manifest: &Manifest) -> Result<(), Error> {
     let own = u64::from(estafette_storage::FORMAT);
     let other = || format!("the backup has data format {found}, not {own}; use the version that made it");
     if found == own { Ok(()) } else { Err(Error::Invalid(other())) }
+}
+
+/// Formats a time in ms since 1970 as in RFC 3339.
+pub(crate) fn describe_time(time_ms: u64) -> String {
+    // The last second of the year 9999. The library panics beyond it.
+    const TIME_MAX_MS: u64 = 253_402_300_799_000;
+    humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(time_ms.min(TIME_MAX_MS)))
+        .to_string()
 }
 
 pub(crate) fn threads() -> usize {

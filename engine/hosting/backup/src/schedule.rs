@@ -6,13 +6,10 @@
 
 use crate::order::CLOCK_TOLERANCE_MS;
 use crate::prune::DAY_MS;
-use crate::run::Run;
-use crate::source::Live;
 use crate::{Backups, Error, Requester, Settings, Task};
 use estafette_api_types as wire;
 use estafette_directory::{Actor, Origin};
 use estafette_node::job::{Done, Due, Job, JobResult, Jobs, NotDue};
-use estafette_types::AccountId;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -36,11 +33,13 @@ pub(crate) fn next_ms(settings: &Settings, now_ms: u64) -> Option<u64> {
 /// Whether the night before the scheduled time `next_ms` has its backup. `items` is sorted newest first.
 fn has_backup(items: &[wire::Backup], next_ms: u64) -> bool {
     let newest = items.iter().find(|one| one.scheduled && one.checked_ms.is_some());
-    newest.is_some_and(|one| !one.future && one.time_ms >= next_ms.saturating_sub(DAY_MS))
+    newest.is_some_and(|one| {
+        !one.future && one.missing_shards.is_empty() && one.time_ms >= next_ms.saturating_sub(DAY_MS)
+    })
 }
 
 /// Lists the configured repository, and updates the gauges.
-pub(crate) async fn observe(backups: &Backups) -> Result<Vec<wire::Backup>, Error> {
+pub(crate) async fn observe(backups: &Arc<Backups>) -> Result<Vec<wire::Backup>, Error> {
     let newest = metrics::gauge!("estafette_backup_last_timestamp_seconds");
     let verified = metrics::gauge!("estafette_backup_last_verified_timestamp_seconds");
     let size = metrics::gauge!("estafette_backup_last_size_bytes");
@@ -52,31 +51,6 @@ pub(crate) async fn observe(backups: &Backups) -> Result<Vec<wire::Backup>, Erro
     verified.set(seconds(dated.find(|backup| backup.state == wire::BackupState::Verified)));
     size.set(items.first().map_or(0, |backup| backup.bytes) as f64);
     Ok(items)
-}
-
-/// Fails if the newest backup has accounts, and this server has none of them. A new installation
-/// that starts with the old settings would otherwise bury the backups under empty ones, and prune them.
-pub(crate) fn require_own(run: &mut Run, live: &Live) -> Result<(), Error> {
-    let Some(newest) = run.repository.backups()?.into_iter().find_map(|found| found.manifest.ok()) else {
-        return Ok(());
-    };
-    run.cache.sync(&run.repository)?;
-    let saved: Vec<(u64, u64)> = match run.parts(&newest) {
-        Err(error) if error.is_damage() => Vec::new(),
-        parts => parts?.iter().filter_map(|part| part.account).collect(),
-    };
-    let directory = live.mail.directory().read();
-    let is_here = |&(id, created_ms): &(u64, u64)| {
-        directory.kept_account(AccountId(id)).is_some_and(|account| account.created_ms == created_ms)
-    };
-    if saved.is_empty() || saved.iter().any(is_here) {
-        return Ok(());
-    }
-    Err(Error::Invalid(format!(
-        "the newest backup, {}, has no account in common with this server, so nothing was written or \
-         pruned; restore it, choose another repository, or take this one over with `estafette backup create`",
-        newest.id
-    )))
 }
 
 /// The latest attempt of this node at a nightly backup.

@@ -76,6 +76,10 @@ pub enum Task {
     Export(wire::ImageExport),
     /// Imports an image.
     Import(wire::ImageImport),
+    /// Restores a sample of accounts, and compares them.
+    Drill(wire::BackupLocation),
+    /// Encrypts all objects with the first key.
+    Rekey(wire::BackupLocation),
     /// Takes a backup, verifies it and prunes.
     Scheduled,
 }
@@ -90,6 +94,8 @@ impl Task {
             Task::Browse(request) => (Kind::Browse, request.location.clone()),
             Task::Export(request) => (Kind::Export, request.image.location()),
             Task::Import(request) => (Kind::Import, request.image.location()),
+            Task::Drill(location) => (Kind::Drill, location.clone()),
+            Task::Rekey(location) => (Kind::Rekey, location.clone()),
             Task::Scheduled => (Kind::Scheduled, wire::BackupLocation::default()),
         }
     }
@@ -202,6 +208,14 @@ pub struct Backups {
     pub(crate) base: Mutex<Base>,
     /// Held during a pass of the continuous backup, and by a job that excludes one.
     pub(crate) turn: Mutex<Passes>,
+    /// Saves shards for the home node.
+    pub(crate) delegate: crate::delegate::Delegate,
+    /// The rebuilds of shards on this node.
+    pub(crate) rebuilds: crate::shard_rebuild::Reports,
+    /// This node's part in a restore of the cluster.
+    pub(crate) restoring: crate::cluster_restore::Restoring,
+    /// The result of the last check of the object locks.
+    pub(crate) lock_trial: Mutex<Option<crate::Trial>>,
     /// The start of the last successful pass, in ms since 1970; 0 for none.
     pub(crate) current_ms: AtomicU64,
     /// The result of the last listing of the configured repository.
@@ -241,11 +255,20 @@ impl Backups {
             first_cache: Mutex::default(),
             base: Mutex::default(),
             turn: Mutex::default(),
+            delegate: Default::default(),
+            rebuilds: Default::default(),
+            restoring: Default::default(),
+            lock_trial: Mutex::default(),
             current_ms: AtomicU64::new(0),
             condition: Mutex::default(),
         });
         backups.serve_peers();
+        crate::cluster_restore::serve(&backups);
+        crate::delegate::serve(&backups);
+        crate::rekey::serve(&backups);
         crate::erasure::serve(&backups);
+        crate::identity::serve(&backups);
+        crate::shard_rebuild::serve(&backups);
         crate::heal::serve(&backups);
         backups
     }
@@ -256,8 +279,12 @@ impl Backups {
         // A failed backup must not delay the next request.
         let worker = job::Job::on_wakeup("backup", &self.submitted).backoff(Duration::ZERO, Duration::ZERO);
         jobs.add(worker, self, Backups::run_next);
+        crate::cluster_restore::start(self, jobs);
+        crate::shard_rebuild::start(self, jobs);
         jobs.restart_on(&self.reloaded, self, |backups, jobs| {
+            crate::identity::start(backups, jobs);
             if backups.is_configured() {
+                crate::object_lock::start(backups, jobs);
                 schedule::start(backups, jobs);
                 continuous::start(backups, jobs);
             }
@@ -325,9 +352,23 @@ impl Backups {
         let alone = self.running.acquire_many(Claimant::UNRESTRICTED, usize::MAX).await;
         let backups = Arc::clone(&self);
         let delete = move || {
-            let _paused = backups.pause();
-            let removed = std::fs::remove_dir_all(&backups.caches);
-            crate::target::unless(std::io::ErrorKind::NotFound, removed).map_err(Error::file(&backups.caches))
+            let _paused = (backups.pause(), backups.delegate.pause());
+            let remove = || {
+                for entry in std::fs::read_dir(&backups.caches)? {
+                    let entry = entry?;
+                    // That index is in use, holds no rows, and goes at the end of its restore.
+                    if entry.file_name() == crate::cluster_restore::FOLDER {
+                        continue;
+                    }
+                    match entry.file_type()?.is_dir() {
+                        true => std::fs::remove_dir_all(entry.path())?,
+                        false => std::fs::remove_file(entry.path())?,
+                    }
+                }
+                Ok(())
+            };
+            crate::target::unless(std::io::ErrorKind::NotFound, remove())
+                .map_err(Error::file(&backups.caches))
         };
         alone.run(delete).await.map_err(|_| Error::Cancelled)?.map(drop)
     }
@@ -391,21 +432,32 @@ impl Backups {
     }
 
     pub(crate) async fn describe(
-        &self,
+        self: &Arc<Self>,
         location: wire::BackupLocation,
         only: Option<AccountId>,
     ) -> Result<wire::BackupList, Error> {
-        let environment = self.environment.clone();
+        let backups = Arc::clone(self);
         let is_own = location == wire::BackupLocation::default();
-        let list = self.listings.run(self.claimant(only), move || environment.open(&location)?.describe());
-        let list = list.await.map_err(|_| Error::Cancelled)?;
+        let read = move || {
+            let repository = backups.environment.open(&location)?;
+            let unconfirmed = match repository.is_configured.then(|| backups.recognize(&repository)) {
+                Some(Err(error @ Error::Unconfirmed { .. })) => Some(error.to_string()),
+                other => other.transpose().map(|_| None)?,
+            };
+            Ok(wire::BackupList { unconfirmed, ..repository.describe()? })
+        };
+        let list = self.listings.run(self.claimant(only), read).await.map_err(|_| Error::Cancelled)?;
         if is_own {
             *self.condition.lock() = crate::Condition::of(&list);
         }
         list
     }
 
-    async fn list_here(&self, location: wire::BackupLocation, only: Option<AccountId>) -> wire::BackupList {
+    async fn list_here(
+        self: &Arc<Self>,
+        location: wire::BackupLocation,
+        only: Option<AccountId>,
+    ) -> wire::BackupList {
         let settings = self.environment.settings.get();
         let is_own = location.repository.is_none() && self.is_configured();
         let repository = location.repository.clone().or_else(|| is_own.then(|| settings.repository.clone()));
@@ -429,8 +481,12 @@ impl Backups {
             backup.messages = 0;
             backup.bytes = 0;
             backup.written_bytes = 0;
+            backup.missing_shards.clear();
         }
-        let error = list.error.map(|_| "the backups cannot be read now; ask the operator".to_owned());
+        let error = list
+            .error
+            .or(list.unconfirmed)
+            .map(|_| "the backups cannot be read now; ask the operator".to_owned());
         wire::BackupList { items: list.items, jobs: list.jobs, error, ..Default::default() }
     }
 
@@ -518,9 +574,12 @@ impl Backups {
         Ok(Done)
     }
 
-    /// Copies blobs from the configured repository to the store. Returns `None` if it has none of them, or
-    /// if jobs occupy the caches; the repair then asks again.
+    /// Copies blobs to the store from the backup that is being restored, or else from the configured
+    /// repository. Returns `None` if it has none of them, or if jobs occupy the caches; the repair then asks again.
     pub(crate) async fn supply(self: Arc<Self>, wanted: Vec<BlobHash>) -> Option<Vec<BlobHash>> {
+        if self.live.mail.is_being_restored() {
+            return self.supply_from_restore(wanted).await;
+        }
         let permit = self.is_configured().then(|| self.running.try_acquire(Claimant::SERVER, 1))?.ok()?;
         let read = move || {
             let repository = self.environment.open(&wire::BackupLocation::default())?;
@@ -541,10 +600,8 @@ impl Backups {
 
     fn create(&self, run: &mut Run, occasion: Occasion) -> Result<(), Error> {
         let mut base = self.base.lock();
-        let settings = self.environment.settings.get();
-        let configured = settings.repository.trim_end_matches('/');
         // Beside the first pass, the first backup would upload all mail a second time.
-        let is_first = run.repository.name == configured && run.repository.backups()?.is_empty();
+        let is_first = run.repository.is_configured && run.repository.backups()?.is_empty();
         let _turn = is_first.then(|| self.turn.lock());
         create(run, &self.live, occasion, &mut base)
     }
@@ -601,6 +658,9 @@ impl Backups {
         if !job.claimant.shares_with(Claimant::UNRESTRICTED) {
             repository.readers = repository.readers.min(processor_share());
         }
+        if matches!(job.task, Task::Create(_) | Task::Scheduled | Task::Prune(_) | Task::Rekey(_)) {
+            self.require_own(&repository)?;
+        }
         if matches!(job.task, Task::Create(_) | Task::Scheduled)
             && let Err(error) = crate::erasure::record(&repository, live.mail.directory())
         {
@@ -621,15 +681,17 @@ impl Backups {
                 restore::restore(run, live, &job.by, &wire::BackupRestore { backup, ..*request.clone() })
             }
             Task::Export(_) | Task::Import(_) => Ok(()),
+            Task::Drill(_) => crate::drill::drill(self, run),
+            Task::Rekey(_) => crate::rekey::rekey(self, run),
             Task::Browse(request) => restore::browse(run, live, &job.by, request),
             Task::Scheduled => {
-                schedule::require_own(run, live)?;
                 let created = self.create(run, Occasion::Night);
                 let backup = run.progress.lock().backup.clone();
                 let depth = Depth { trusted_for_ms: settings.reread_after.millis(), ..Depth::FULL };
                 let verified = backup.map_or(Ok(()), |backup| verify(run, Some(&backup), depth));
                 // A full repository needs the prune most.
-                created.and(verified).and(prune(run, &periods(None, None), &self.turn))
+                let pruned = prune(run, &periods(None, None), &self.turn);
+                created.and(verified).and(pruned).and_then(|()| crate::drill::if_due(self, run))
             }
         })
     }

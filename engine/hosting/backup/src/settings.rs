@@ -13,11 +13,11 @@ settings! {
         #[scope(Cluster), must_be("an absolute path, an s3:// URL, or empty", |place| is_place(place))]
         pub repository: String = String::new(),
         /// The age key with which backups are encrypted. Keep a copy away from the server: nothing can be
-        /// restored without it.
+        /// restored without it. While the key is changed, former keys follow it, separated by spaces.
         #[scope(Cluster), must_be("a post-quantum age key (AGE-SECRET-KEY-PQ-1…), or empty", is_key)]
         pub key: Secret = Secret::default(),
         /// A file that holds the age key. `estafette backup key FILE` makes one. It takes precedence over
-        /// `key`.
+        /// `key`. Further lines may hold former keys.
         #[scope(Node)]
         pub key_file: PathBuf = PathBuf::new(),
         /// Whether backups are encrypted. They hold all mail, the password hashes and the private keys.
@@ -42,6 +42,18 @@ settings! {
         /// this time. `estafette backup verify` always reads everything.
         #[scope(Cluster)]
         pub reread_after: TimeSpan = TimeSpan::days(7),
+        /// The interval at which the nightly job restores a sample of accounts, and compares them with the live
+        /// ones. "0s" switches these drills off.
+        #[scope(Cluster)]
+        pub drill_interval: TimeSpan = TimeSpan::days(7),
+        /// The number of accounts in a drill. Together they have at most 4 GiB.
+        #[scope(Cluster), at_least(1)]
+        pub drill_accounts: u32 = 10,
+        /// The least time for which nobody can delete what a backup needs, by S3 object lock in compliance mode.
+        /// Objects are locked for up to twice this time, and no lock can be shortened. The bucket must have
+        /// object lock. "0s" locks nothing.
+        #[scope(Cluster)]
+        pub object_lock: TimeSpan = TimeSpan::days(0),
         /// The URL of an S3 service other than Amazon's. Where an S3 setting is empty, the environment
         /// variables AWS_ENDPOINT, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY apply.
         #[scope(Cluster)]
@@ -73,6 +85,13 @@ impl Settings {
     fn check_key_and_time(&self) -> Result<(), OutOfRange> {
         let has_key = self.repository.is_empty() || !self.encrypt || self.key.is_given(&self.key_file);
         check_range("backup.key", has_key, "set, or else backup.key_file, unless backup.encrypt is false")?;
+        let may_lock = self.object_lock.get().is_zero() || !self.repository.starts_with('/');
+        check_range("backup.object_lock", may_lock, "\"0s\" for a repository in a folder")?;
+        check_range(
+            "backup.object_lock",
+            self.object_lock.get() <= TimeSpan::days(366).get(),
+            "at most 366 days",
+        )?;
         let is_time = self.time.is_empty() || self.time_of_day_ms().is_some();
         check_range("backup.time", is_time, "a time such as \"02:00\", or empty")
     }

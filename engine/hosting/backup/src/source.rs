@@ -8,7 +8,7 @@ use crate::format::{ITEM_MAX_BYTES, Id, LogPosition, Record};
 use crate::run::random;
 use bytes::Bytes;
 use estafette_mailbox::cold::ColdEmail;
-use estafette_mailstore::{ColdError, MailStore};
+use estafette_mailstore::{BLOBS_FROM_BACKUP, ColdError, MailStore};
 use estafette_node::admission::{ShuttingDown, block_on};
 use estafette_node::{CallError, PeerCall};
 use estafette_raft::{Channel, GroupId, Machine, NodeId};
@@ -159,9 +159,10 @@ fn view_at(mail: &MailStore, group: GroupId) -> (View, LogPosition) {
 
 async fn view_of(mail: &MailStore, shard: ShardId) -> Result<(View, LogPosition), Error> {
     mail.shards().read_barrier(shard).await?;
-    let (view, applied) = view_at(mail, GroupId::shard(shard.0));
+    let group = mail.peers().shard_group(shard);
+    let (view, applied) = view_at(mail, group);
     // A replica that is being replaced or removed has only some of its rows.
-    let is_installing = estafette_raft::is_installing(&view, GroupId::shard(shard.0))?;
+    let is_installing = estafette_raft::is_installing(&view, group)?;
     match mail.shards().is_local(shard) && !is_installing {
         true => Ok((view, applied)),
         false => Err(estafette_mailstore::Error::NoShard(shard).into()),
@@ -227,6 +228,11 @@ impl Live {
         let name = u64::from_be_bytes(random()?);
         self.snapshots.0.lock().insert(name, (view.clone(), None));
         Ok(Snapshot { live: self.clone(), name, place: Place::Local(view) })
+    }
+
+    /// Gives a job of this node a snapshot that another node has opened here.
+    pub(crate) fn reopen(&self, name: u64) -> Result<Snapshot, Error> {
+        self.hold(self.snapshots.renew(name)?)
     }
 
     /// Takes a snapshot that has every write to the shard that was acknowledged before the call.
@@ -300,6 +306,9 @@ impl Live {
     ) -> Result<(Snapshot, NodeId, ByteVec), Error> {
         let name = u64::from_be_bytes(random()?);
         let mut nodes = self.mail.peers().replicas_of(shard);
+        // The shards take turns among their replicas, which spreads the work of saving them.
+        let turn = usize::try_from(shard.0).unwrap_or(0).checked_rem(nodes.len()).unwrap_or(0);
+        nodes.rotate_left(turn);
         nodes.sort_by_key(|node| Some(*node) != preferred);
         for node in nodes {
             let response = match self.wait(call(&self.mail, node, &open(name)))? {
@@ -328,6 +337,14 @@ impl Live {
 }
 
 impl Snapshot {
+    /// The other node that holds the snapshot, and its name there.
+    pub(crate) fn remote(&self) -> Option<(NodeId, u64)> {
+        match self.place {
+            Place::Local(_) => None,
+            Place::Remote(node, _) => Some((node, self.name)),
+        }
+    }
+
     pub(crate) fn scan(
         &self,
         family: Family,
@@ -418,12 +435,29 @@ impl Snapshot {
         }
         let mut lost = Vec::new();
         for hash in absent {
-            match self.live.wait(mail.fetch_blob(hash, &|_| Instant::now()))?.as_ref().and_then(content) {
+            match self.fetch(hash)?.as_ref().and_then(content) {
                 Some(pieces) => visit(hash.0, &pieces)?,
                 None => lost.push(hash),
             }
         }
         Ok(lost)
+    }
+
+    /// Fetches a blob from the other nodes, or from the backup that is being restored.
+    fn fetch(&self, hash: BlobHash) -> Result<Option<NewBlob>, Error> {
+        let mail = &self.live.mail;
+        if mail.is_being_restored() {
+            let holder = match &self.place {
+                Place::Local(_) => mail.peers().id(),
+                Place::Remote(node, _) => *node,
+            };
+            // A failure is logged by that node, and leaves the blob missing.
+            let _ = self.live.wait(mail.peers().call(BLOBS_FROM_BACKUP, holder, &vec![hash]))?;
+            if let Some(blob) = mail.store().blob(&hash)? {
+                return Ok(Some(NewBlob::stored(&blob)));
+            }
+        }
+        Ok(self.live.wait(mail.fetch_blob(hash, &|_| Instant::now()))?)
     }
 }
 

@@ -12,6 +12,8 @@ use estafette_node::admission::block_on;
 pub(crate) use estafette_s3::Listed;
 use estafette_s3::{Bucket, Options};
 use futures_util::TryStreamExt;
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
@@ -30,7 +32,46 @@ pub(crate) const UNFINISHED: &str = ".unfinished";
 pub(crate) enum Target {
     Folder(PathBuf),
     Bucket(Box<Bucket>, Handle),
+    /// A bucket with versions, as it was at an earlier time. It cannot be written.
+    Past(Box<Past>),
     Image(Arc<ImageFile>),
+}
+
+/// The objects of one kind by their names, each with the ID of its version.
+type Versions = BTreeMap<String, (Listed, String)>;
+
+pub(crate) struct Past {
+    bucket: Box<Bucket>,
+    runtime: Handle,
+    /// The time, in ms since 1970.
+    time_ms: u64,
+    /// The kinds that have been listed.
+    kinds: Mutex<BTreeMap<String, Arc<Versions>>>,
+}
+
+impl Past {
+    fn versions(&self, kind: &str) -> io::Result<Arc<Versions>> {
+        let mut kinds = self.kinds.lock();
+        if let Some(versions) = kinds.get(kind) {
+            return Ok(Arc::clone(versions));
+        }
+        let listed = block_on(&self.runtime, self.bucket.list_as_of(kind, self.time_ms))??;
+        let versions: Arc<Versions> =
+            Arc::new(listed.into_iter().map(|one| (one.0.name.clone(), one)).collect());
+        kinds.insert(kind.to_owned(), Arc::clone(&versions));
+        Ok(versions)
+    }
+
+    fn get(&self, object: &str) -> io::Result<Bytes> {
+        let (kind, name) = object.split_once('/').ok_or(ErrorKind::NotFound)?;
+        let versions = self.versions(kind)?;
+        let (_, version) = versions.get(name).ok_or(ErrorKind::NotFound)?;
+        block_on(&self.runtime, self.bucket.get_version(object, version))?
+    }
+}
+
+fn read_only() -> io::Error {
+    io::Error::other("an earlier state of a repository cannot be changed")
 }
 
 impl Target {
@@ -58,11 +99,32 @@ impl Target {
         Ok(Target::Bucket(Box::new(bucket), runtime))
     }
 
+    /// Returns the bucket as it was at a time, in ms since 1970; `None` for any other target.
+    pub(crate) fn into_past(self, time_ms: u64) -> Option<Target> {
+        let Target::Bucket(bucket, runtime) = self else { return None };
+        Some(Target::Past(Box::new(Past { bucket, runtime, time_ms, kinds: Mutex::default() })))
+    }
+
+    /// Names the objects of a kind that were written after the time of an earlier state.
+    pub(crate) fn written_later(&self, kind: &str) -> io::Result<Vec<String>> {
+        let Target::Past(past) = self else { return Ok(Vec::new()) };
+        Ok(Vec::from_iter(block_on(&past.runtime, past.bucket.written_after(kind, past.time_ms))??))
+    }
+
+    /// Makes a request that only a bucket understands.
+    pub(crate) fn ask_bucket<T>(&self, request: impl AsyncFnOnce(&Bucket) -> io::Result<T>) -> io::Result<T> {
+        match self {
+            Target::Bucket(bucket, runtime) => block_on(runtime, request(bucket))?,
+            _ => Err(io::Error::other("object lock needs a repository in S3")),
+        }
+    }
+
     /// Fails with [`ErrorKind::NotFound`] if the object does not exist.
     pub(crate) fn get(&self, object: &str) -> io::Result<Bytes> {
         match self {
             Target::Folder(root) => fs::read(root.join(object)).map(Bytes::from),
             Target::Bucket(bucket, runtime) => block_on(runtime, bucket.get(object))?,
+            Target::Past(past) => past.get(object),
             Target::Image(file) => file.get(object),
         }
     }
@@ -71,6 +133,7 @@ impl Target {
         match self {
             Target::Folder(root) => put_file(root, object, &bytes),
             Target::Bucket(bucket, runtime) => block_on(runtime, bucket.put(object, bytes.into()))?,
+            Target::Past(_) => Err(read_only()),
             Target::Image(file) => file.put(object, &bytes),
         }
     }
@@ -85,6 +148,7 @@ impl Target {
             Target::Bucket(bucket, runtime) => block_on(runtime, async {
                 tokio::time::timeout(S3_DELETE_TIMEOUT, bucket.delete(object)).await?
             })?,
+            Target::Past(_) => Err(read_only()),
             Target::Image(_) => Err(ErrorKind::Unsupported.into()),
         };
         unless(ErrorKind::NotFound, deleted).map(drop)
@@ -95,6 +159,9 @@ impl Target {
         let root = match self {
             Target::Folder(root) => root,
             Target::Bucket(bucket, runtime) => return block_on(runtime, bucket.list(kind).try_collect())?,
+            Target::Past(past) => {
+                return Ok(past.versions(kind)?.values().map(|(one, _)| one.clone()).collect());
+            }
             Target::Image(file) => return Ok(file.list(kind)),
         };
         let mut listed = Vec::new();

@@ -8,7 +8,7 @@
 
 use crate::Error;
 use crate::cache::{Buffer, Cache, Outline};
-use crate::format::{self, Id, LIST, Manifest, PARTS, Part, ROWS, Record, VERSION};
+use crate::format::{self, Id, LIST, Manifest, PARTS, Part, ROWS, Record, Scope, VERSION};
 use crate::repository::{BACKUPS, Repository, is_continuous};
 use crate::run::{Progress, Run};
 use crate::source::{Keys, Snapshot};
@@ -58,9 +58,10 @@ pub(crate) struct Tree {
 }
 
 impl Tree {
-    pub(crate) fn new(name: String, family: Family, range: Keys, account: Option<(u64, u64)>) -> Tree {
-        let part = Part { name, family: family.name().to_owned(), range, account, root: Id::default() };
-        Tree { part, family, chunk: vec![ROWS], blobs: Vec::new(), cold: Vec::new(), levels: Vec::new() }
+    /// Begins the tree of a part, whose root is ignored.
+    pub(crate) fn new(part: Part) -> Result<Tree, Error> {
+        let family = part.family().ok_or_else(|| Error::Newer(part.name.clone()))?;
+        Ok(Tree { part, family, chunk: vec![ROWS], blobs: Vec::new(), cold: Vec::new(), levels: Vec::new() })
     }
 
     /// Whether the next row would begin a branch of this level.
@@ -78,6 +79,15 @@ pub(crate) fn blob_of(family: Family, key: &[u8], value: &[u8]) -> Option<BlobHa
     }
 }
 
+/// Converts a saved row for a copy that does without the cold tier; `None` if that has no such row.
+pub(crate) fn local_value(family: Family, key: &[u8], value: &[u8]) -> Option<Vec<u8>> {
+    match if family == Family::Row { saved_form(key, value) } else { Saved::Unchanged } {
+        Saved::Unchanged => Some(value.to_vec()),
+        Saved::Omitted => None,
+        Saved::Local(local, _) => Some(local),
+    }
+}
+
 /// Writes one backup.
 pub(crate) struct Saver<'a> {
     repository: &'a Repository,
@@ -86,9 +96,9 @@ pub(crate) struct Saver<'a> {
     marks: Buffer,
     written_before: u64,
     /// The backups whose complete chunks are trusted.
-    pub(crate) earlier: BTreeSet<Vec<u8>>,
+    pub(crate) earlier: BTreeSet<String>,
     pub(crate) manifest: Manifest,
-    lost: Lost,
+    pub(crate) lost: Lost,
 }
 
 impl<'a> Saver<'a> {
@@ -102,6 +112,18 @@ impl<'a> Saver<'a> {
         Saver { repository, progress, writer, marks, written_before, earlier, manifest, lost }
     }
 
+    /// Chooses the packs of the trees that follow.
+    pub(crate) fn set_scope(&mut self, scope: Scope) -> Result<(), Error> {
+        self.writer.set_scope(scope)
+    }
+
+    /// Waits until all items are durable. Another node writes the manifest.
+    pub(crate) fn finish_packs(mut self) -> Result<Lost, Error> {
+        self.writer.finish()?;
+        self.marks.flush()?;
+        Ok(self.lost)
+    }
+
     /// Writes the table of contents, and then the manifest.
     pub(crate) fn commit(mut self, parts: Vec<Part>) -> Result<Lost, Error> {
         self.contents(&Vec::from_iter(&parts))?;
@@ -110,6 +132,7 @@ impl<'a> Saver<'a> {
 
     /// Writes the table of contents. It is a tree too, so that a change of one account adds little.
     pub(crate) fn contents(&mut self, parts: &[&Part]) -> Result<(), Error> {
+        self.set_scope(None)?;
         let mut levels = Levels::new();
         for parts in parts.split_inclusive(|part| is_last(&part.range.start)) {
             let id = self.writer.node(&format::encode(PARTS, &parts))?;
@@ -141,7 +164,7 @@ impl<'a> Saver<'a> {
     /// A continuous backup is deleted before anything could rely on it.
     fn set_complete(&mut self, id: Id) -> Result<(), Error> {
         if !is_continuous(&self.manifest.id) {
-            Cache::set_complete(self.marks.batch()?, &id, &self.manifest.id);
+            Cache::set_complete(self.marks.batch()?, &id, self.writer.scope(), &self.manifest.id);
         }
         Ok(())
     }
@@ -194,15 +217,18 @@ impl<'a> Saver<'a> {
         value: &[u8],
     ) -> Result<(), Error> {
         let saved = if tree.family == Family::Row { saved_form(key, value) } else { Saved::Unchanged };
-        let value = match &saved {
-            Saved::Unchanged => value,
-            Saved::Omitted => return Ok(()),
-            Saved::Local(value, email) => {
+        // A restore of the cluster can use the places of cold mail. An image goes to another cluster, and
+        // version 0.1.0 would restore the places without their packs.
+        let names_packs = self.writer.scope().is_some();
+        let (value, blob) = match &saved {
+            Saved::Omitted if !names_packs => return Ok(()),
+            Saved::Unchanged | Saved::Omitted => (value, blob_of(tree.family, key, value)),
+            Saved::Local(local, email) => {
                 tree.cold.push(*email);
-                value
+                (if names_packs { value } else { local }, Some(email.blob))
             }
         };
-        let blob = blob_of(tree.family, key, value).map(|hash| hash.0);
+        let blob = blob.map(|hash| hash.0);
         let key = key.get(tree.part.prefix().len()..).unwrap_or_default();
         Record { key, value, blob }.write(&mut tree.chunk);
         tree.blobs.extend(blob);
@@ -218,7 +244,7 @@ impl<'a> Saver<'a> {
         metrics::counter!("estafette_backup_scanned_bytes_total").increment(tree.chunk.len() as u64);
         let id = format::node_id(&tree.chunk);
         let has_blobs = !tree.blobs.is_empty();
-        if !(has_blobs && self.writer.cache.is_complete(&id, &self.earlier)?) {
+        if !(has_blobs && self.writer.cache.is_complete(&id, self.writer.scope(), &self.earlier)?) {
             if has_blobs && self.blobs(from, tree)? {
                 self.set_complete(id)?;
             }
@@ -301,7 +327,7 @@ impl<'a> Saver<'a> {
         }
         let root = self.root(tree.levels)?;
         Cache::set_outline(self.marks.batch()?, Outline::Root, &root, &closed);
-        Ok(Part { root, ..tree.part })
+        Ok(Part { root, scope: self.writer.scope(), ..tree.part })
     }
 }
 

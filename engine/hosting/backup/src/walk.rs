@@ -169,14 +169,21 @@ impl<'a> Walk<'a> {
 
     /// Adds the faults to the problems of the job. The number of a part is its place in `parts`.
     pub(crate) fn report(&self, parts: &[Part]) {
+        self.describe_faults(parts).into_iter().for_each(|(object, reason)| self.run.problem(object, reason));
+    }
+
+    /// Names the object of each fault, and says what is wrong and whom that affects.
+    pub(crate) fn describe_faults(&self, parts: &[Part]) -> Vec<(String, String)> {
+        let mut described = Vec::new();
         for (pack, fault) in &self.faults {
             let named = fault.parts.iter().filter_map(|part| parts.get(*part as usize));
             let names: Vec<&str> = named.take(NAMED_MAX).map(|part| part.name.as_str()).collect();
             let more = if fault.parts.len() > NAMED_MAX { " and others" } else { "" };
             let of = if names.is_empty() { String::new() } else { format!(" of {}{more}", names.join(", ")) };
             let name = if *pack == NO_PACK { "a pack and its index".to_owned() } else { object(PACKS, pack) };
-            self.run.problem(name, format!("{}; needed for {} items{of}", fault.reason, fault.items));
+            described.push((name, format!("{}; needed for {} items{of}", fault.reason, fault.items)));
         }
+        described
     }
 }
 

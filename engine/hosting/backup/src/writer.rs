@@ -5,7 +5,7 @@
 
 use crate::Error;
 use crate::cache::Cache;
-use crate::format::{self, Entries, Id, PackId, VERSION};
+use crate::format::{self, Entries, Id, PackId, Scope, VERSION};
 use crate::repository::{PACKS, Repository, object};
 use crate::run::{random, threads};
 use crossbeam_channel::Sender;
@@ -25,6 +25,7 @@ struct Pack {
 
 pub(crate) struct Writer<'a> {
     pub(crate) cache: &'a mut Cache,
+    scope: Scope,
     nodes: Pack,
     blobs: Pack,
     /// The items of the two open packs.
@@ -55,11 +56,26 @@ impl<'a> Writer<'a> {
         };
         let workers = (0..threads()).map(start).collect();
         let (nodes, blobs, open) = Default::default();
-        Writer { cache, nodes, blobs, open, uploads: Some(uploads), workers, failure }
+        Writer { cache, scope: None, nodes, blobs, open, uploads: Some(uploads), workers, failure }
+    }
+
+    /// The scope of the packs that are written.
+    pub(crate) fn scope(&self) -> Scope {
+        self.scope
+    }
+
+    /// Begins packs of another scope.
+    pub(crate) fn set_scope(&mut self, scope: Scope) -> Result<(), Error> {
+        if scope != self.scope {
+            self.close(false)?;
+            self.close(true)?;
+            self.scope = scope;
+        }
+        Ok(())
     }
 
     pub(crate) fn has(&self, id: &Id) -> Result<bool, Error> {
-        Ok(self.open.contains(id) || self.cache.has(id)?)
+        Ok(self.open.contains(id) || self.cache.has(id, self.scope)?)
     }
 
     /// Stores an item, even if the repository has it.
@@ -89,7 +105,7 @@ impl<'a> Writer<'a> {
             return Ok(());
         }
         // If the upload fails, the job ends, and the next one does not find the pack in the listing.
-        let id = random()?;
+        let id = format::pack_id(self.scope, random()?);
         self.cache.add(&id, &pack.entries, true)?;
         for (item, _) in &pack.entries {
             self.open.remove(item);

@@ -29,6 +29,12 @@ pub enum Error {
          other is gone for good, run `estafette cold-tier take-over`"
     )]
     Superseded,
+    /// The packs are those of the cluster whose backup was restored.
+    #[error(
+        "this restored cluster reads the packs of the old one, and changes none; if the old cluster is gone for \
+         good, run `estafette cold-tier take-over`"
+    )]
+    Borrowed,
     /// A recovered cluster is still watching for the heartbeats of its former members.
     #[error("this recovered cluster is checking that its former members have stopped; wait two minutes")]
     JustRecovered,

@@ -11,7 +11,7 @@
 
 use crate::objects::{Heartbeat, PROBE_TIMEOUT};
 use crate::{ColdTier, Error, millis, random};
-use estafette_directory::ColdTierRecord;
+use estafette_directory::{Change, ColdTierChange, ColdTierRecord};
 use estafette_node::job::{Done, JobResult, NotDue};
 use estafette_node::{Channel, PeerCall};
 use estafette_storage::now_ms;
@@ -61,7 +61,8 @@ pub(crate) fn serve(tier: &Arc<ColdTier>) {
 /// Writes a heartbeat, unless the node has just started or must change nothing in the bucket.
 pub(crate) async fn run(tier: Arc<ColdTier>, runs: &mut u32) -> JobResult {
     *runs = runs.saturating_add(1);
-    let Some(record) = tier.record().filter(|_| *runs >= SILENT_INTERVALS) else { return Ok(NotDue) };
+    let owned = tier.record().filter(|record| record.borrowed_ms.is_none());
+    let Some(record) = owned.filter(|_| *runs >= SILENT_INTERVALS) else { return Ok(NotDue) };
     let has_problem = tier.problem.lock().is_some();
     match tier.require_original(record).await {
         // A node that starts from an old copy of its disk catches up with its cluster.
@@ -136,6 +137,9 @@ impl ColdTier {
             }
             result => result?,
         }
+        if record.borrowed_ms.is_some() {
+            return Err(Error::Borrowed);
+        }
         self.ask_others(CHECK, record).await
     }
 
@@ -167,14 +171,17 @@ impl ColdTier {
     }
 
     /// Lets the running nodes that are copies replace their originals, and this cluster replace the other
-    /// side of a recovery. Passes then delete the packs that only those know.
+    /// side of a recovery or a restore. Passes then delete the packs that only those know.
     ///
     /// # Errors
     /// [`Error::OriginalRuns`], [`Error::NotStarted`], [`Error::Bucket`], or [`Error::Peer`] with one of them.
     #[crate::boxed]
     pub async fn take_over(&self) -> Result<(), Error> {
-        let record = self.record().ok_or(Error::NotStarted)?;
+        let mut record = self.record().ok_or(Error::NotStarted)?;
         self.replace_owner(record).await?;
+        if record.borrowed_ms.take().is_some() {
+            self.mail.peers().system_change(Change::ColdTier(ColdTierChange::TakeOver)).await?;
+        }
         self.replace_original(record).await?;
         self.ask_others(TAKE_OVER, record).await
     }

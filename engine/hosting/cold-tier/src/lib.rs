@@ -30,6 +30,7 @@ use estafette_boxed::boxed;
 
 pub use declared_metrics::METRICS;
 pub use error::Error;
+pub use ownership::find_packs;
 pub use pack::parse_any;
 pub use reader::Reader;
 pub use settings::Settings;

@@ -2,7 +2,8 @@
 //!
 //! A marker under the prefix shows that a node's settings lead to the right bucket. A recovered cluster
 //! adds a later one, which keeps its former members from deleting the packs that it needs. If they have
-//! run since the recovery, it may have been a rehearsal, and only an operator can add that marker.
+//! run since the recovery, it may have been a rehearsal, and only an operator can add that marker. A
+//! restored cluster always needs the operator, because it may be a drill beside an original that is down.
 
 use crate::objects::PROBE_TIMEOUT;
 use crate::{ColdTier, Error, random};
@@ -49,6 +50,20 @@ pub(crate) async fn watch(tier: Arc<ColdTier>, due: &mut Due<Option<ColdTierReco
     Ok(Done)
 }
 
+/// Checks, without a server, that the bucket of `settings` has the packs of a record.
+///
+/// # Errors
+/// [`Error::NotConfigured`], [`Error::Bucket`] or [`Error::NoMarker`].
+#[crate::boxed]
+pub async fn find_packs(
+    settings: &crate::Settings,
+    net: &estafette_egress::Net,
+    record: ColdTierRecord,
+) -> Result<(), Error> {
+    let objects = crate::objects::Objects::new(settings, net)?.ok_or(Error::NotConfigured)?;
+    objects.probe(record.id).await?.map(drop).ok_or(Error::NoMarker)
+}
+
 impl ColdTier {
     async fn choose_prefix(&self) -> Result<(), Error> {
         self.mail.peers().directory_barrier().await?;
@@ -69,6 +84,7 @@ impl ColdTier {
     pub async fn write_marker(&self) -> Result<(), Error> {
         let record = self.record().ok_or(Error::NotStarted)?;
         match self.probe(record).await {
+            Err(Error::NoMarker) if record.borrowed_ms.is_some() => return Err(Error::Borrowed),
             Err(Error::NoMarker) => self.require_original(record).await?,
             result => return result,
         }
@@ -115,11 +131,14 @@ impl ColdTier {
         result
     }
 
-    /// Succeeds if this node reaches the bucket, and the packs there are this cluster's.
+    /// Succeeds if this node reaches the bucket, and the packs there are this cluster's or borrowed.
     pub(crate) async fn probe(&self, record: ColdTierRecord) -> Result<(), Error> {
         let objects = self.objects()?;
         let check = async {
             let newest = objects.probe(record.id).await?.ok_or(Error::NoMarker)?;
+            if record.borrowed_ms.is_some() {
+                return Ok(());
+            }
             if newest > record.owner_ms {
                 return Err(Error::Superseded);
             }

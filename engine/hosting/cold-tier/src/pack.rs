@@ -25,24 +25,26 @@ const FRAME_BYTES: usize = 512 * 1024;
 /// The level of compression. It can change without a new format.
 const LEVEL: i32 = 6;
 
-/// The key of one pack.
-pub(crate) struct Key(pub(crate) [u8; 32]);
+/// The key of one pack under each version of the data key. The first one writes.
+pub(crate) struct Key(pub(crate) Vec<[u8; 32]>);
+
+fn cipher(key: &[u8; 32], frame_start: u64) -> Option<(LessSafeKey, Nonce)> {
+    let nonce = Nonce::assume_unique_for_key(*u128::from(frame_start).to_be_bytes().last_chunk()?);
+    Some((LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, key).ok()?), nonce))
+}
 
 impl Key {
-    fn cipher(&self, frame_start: u64) -> Option<(LessSafeKey, Nonce)> {
-        let nonce = Nonce::assume_unique_for_key(*u128::from(frame_start).to_be_bytes().last_chunk()?);
-        Some((LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, &self.0).ok()?), nonce))
-    }
-
     fn seal(&self, frame_start: u64, content: &[u8]) -> Option<Vec<u8>> {
-        let (cipher, nonce) = self.cipher(frame_start)?;
+        let (cipher, nonce) = cipher(self.0.first()?, frame_start)?;
         let mut frame = zstd::bulk::compress(content, LEVEL).ok()?;
         cipher.seal_in_place_append_tag(nonce, Aad::empty(), &mut frame).ok().map(|()| frame)
     }
 
-    fn open(&self, frame_start: u64, mut frame: Vec<u8>) -> Option<Bytes> {
-        let (cipher, nonce) = self.cipher(frame_start)?;
-        decompress(cipher.open_in_place(nonce, Aad::empty(), &mut frame).ok()?)
+    fn open(&self, frame_start: u64, frame: &[u8]) -> Option<Bytes> {
+        self.0.iter().find_map(|key| {
+            let (cipher, nonce) = cipher(key, frame_start)?;
+            decompress(cipher.open_in_place(nonce, Aad::empty(), &mut frame.to_vec()).ok()?)
+        })
     }
 }
 
@@ -102,7 +104,7 @@ pub(crate) fn read(
 ) -> impl Iterator<Item = (ColdEmail, Option<Bytes>)> {
     let base = range_of(emails).start;
     let open = move |Range { start, end }: Range<u64>| {
-        key.open(start, slice(bytes, start.checked_sub(base)?, end.checked_sub(base)?)?.to_vec())
+        key.open(start, &slice(bytes, start.checked_sub(base)?, end.checked_sub(base)?)?)
     };
     emails.chunk_by(|one, next| one.location.frame_start == next.location.frame_start).flat_map(
         move |of_frame| {
@@ -133,7 +135,7 @@ mod tests {
     use super::*;
     use estafette_types::EmailId;
 
-    const KEY: Key = Key([7; 32]);
+    static KEY: std::sync::LazyLock<Key> = std::sync::LazyLock::new(|| Key(vec![[7; 32]]));
     const PACK: PackId = PackId { time_ms: 1, random: 2 };
 
     fn email(message: &Bytes, location: Location) -> ColdEmail {
@@ -161,7 +163,7 @@ mod tests {
                 assert_eq!(found.is_none(), email.location.frame_end > at as u64);
             }
         }
-        assert!(read(&Key([8; 32]), &pack, &emails).all(|(_, found)| found.is_none()));
+        assert!(read(&Key(vec![[8; 32]]), &pack, &emails).all(|(_, found)| found.is_none()));
     }
 
     /// OpenSSL has encrypted this frame.
@@ -169,6 +171,6 @@ mod tests {
     fn a_frame_keeps_its_format() {
         let frame =
             hex::decode("06c7d2e4e121a9b22639f49e1d0f193938320d85f12d42a7492e051489f8c3e3b9").unwrap();
-        assert_eq!(KEY.open(300, frame).unwrap(), &b"old mail"[..]);
+        assert_eq!(KEY.open(300, &frame).unwrap(), &b"old mail"[..]);
     }
 }

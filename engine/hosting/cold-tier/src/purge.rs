@@ -12,7 +12,7 @@ use std::sync::Arc;
 use tokio::time::{Instant, sleep_until};
 
 pub(crate) async fn sweep(tier: Arc<ColdTier>, due: &mut Due<Option<ColdTierRecord>>) -> JobResult {
-    let record = tier.record();
+    let record = tier.record().filter(|record| record.borrowed_ms.is_none());
     let Some(record) = record.filter(|_| due.begin(record, tier.settings.get().interval.get())) else {
         return Ok(NotDue);
     };

@@ -95,7 +95,7 @@ impl Reader {
     }
 
     pub(crate) fn key(&self, name: PackName) -> pack::Key {
-        pack::Key(self.peers.directory().data_key().derive(&format!("cold pack {name}")))
+        pack::Key(self.peers.directory().data_key().derive_all(&format!("cold pack {name}")))
     }
 
     fn suspect(&self, name: PackName) {

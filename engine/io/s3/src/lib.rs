@@ -2,8 +2,11 @@
 //! requests, and the node's own HTTP client sends them.
 //!
 //! Invariant: only requests that Garage, MinIO and SeaweedFS treat alike are used. There is no
-//! conditional write, no bulk deletion and no storage class.
+//! conditional write, no bulk deletion and no storage class. The exceptions are those for object lock and
+//! versions (`lock`), which are sent only at an operator's request.
 #![forbid(unsafe_code)]
+
+mod lock;
 
 use bytes::Bytes;
 use estafette_boxed::boxed;
@@ -61,6 +64,7 @@ pub struct Listed {
 pub struct Bucket {
     store: AmazonS3,
     prefix: String,
+    service: lock::Service,
 }
 
 #[allow(clippy::missing_errors_doc, reason = "the type documents the errors of all requests")]
@@ -71,12 +75,13 @@ impl Bucket {
     /// If the secret cannot be read, or an option is invalid.
     pub fn new(place: &str, options: Options<'_>, net: &Net) -> io::Result<Bucket> {
         let (bucket, prefix) = place.split_once('/').unwrap_or((place, ""));
+        let client = Client(net.http().unguarded().with_plaintext(), options.limits);
         let mut builder = AmazonS3Builder::from_env()
             .with_bucket_name(bucket)
             .with_allow_http(true)
             .with_disable_bulk_delete(true)
             .with_retry(RetryConfig { max_retries: options.retries_max, ..RetryConfig::default() })
-            .with_http_connector(Client(net.http().unguarded().with_plaintext(), options.limits));
+            .with_http_connector(client.clone());
         if !options.endpoint.is_empty() {
             check_endpoint(options.endpoint)?;
             builder = builder.with_endpoint(options.endpoint);
@@ -93,7 +98,8 @@ impl Bucket {
             }
             builder = builder.with_access_key_id(options.access_key_id).with_secret_access_key(secret.trim());
         }
-        Ok(Bucket { store: builder.build().map_err(convert)?, prefix: prefix.to_owned() })
+        let service = lock::Service::new(&builder, bucket, client, options.retries_max);
+        Ok(Bucket { store: builder.build().map_err(convert)?, prefix: prefix.to_owned(), service })
     }
 
     fn path(&self, object: &str) -> Path {

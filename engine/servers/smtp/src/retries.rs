@@ -64,6 +64,8 @@ pub(crate) struct Attempt {
     #[n(2)] owed: BTreeSet<String>,
     #[cbor(n(3), with = "as_bytes")] body: [u8; 32],
     #[n(4)] time_ms: u64,
+    /// The number of shard rebuilds until then. A later one may have lost the deliveries.
+    #[cbor(n(5), default)] rebuilds: u64,
 }
 
 impl Attempt {
@@ -132,6 +134,9 @@ impl Retries {
     /// Returns the earlier attempts if `content` is the retry of a deferred message.
     pub(crate) async fn earlier(&self, key: Fingerprint, content: &Content) -> Option<Attempt> {
         let attempt = Attempt::decode(&self.mail.store().read(Family::SharedState, &key.0).ok()??)?;
+        if attempt.rebuilds != self.mail.directory().read().shard_rebuild_count() {
+            return None;
+        }
         (Box::pin(body_hash(content)).await? == attempt.body).then_some(attempt)
     }
 
@@ -151,6 +156,7 @@ impl Retries {
             owed: BTreeSet::new(),
             body,
             time_ms: now_ms(),
+            rebuilds: self.mail.directory().read().shard_rebuild_count(),
         });
         for (address, is_done) in recipients {
             attempt.owed.insert(address.clone());

@@ -529,6 +529,14 @@ pub enum Change {
     #[n(78)] SharedSettings(#[n(0)] crate::SettingsChange),
     /// Records the DNS records that the server has published for a name.
     #[n(79)] PublishDns(#[n(0)] crate::Publication),
+    /// Changes the Raft group of a shard. Only operators may.
+    #[n(80)] Shard(#[n(0)] ShardId, #[n(1)] crate::ShardChange),
+    /// Accepts a backup repository as that of the cluster. Only operators may.
+    #[n(81)] RememberRepository(#[n(0)] crate::KnownRepository),
+    /// Advances the restore of the cluster. Only operators may.
+    #[n(82)] Restore(#[n(0)] crate::RestoreChange),
+    /// Rotates the data key. Only operators may.
+    #[n(83)] DataKey(#[n(0)] crate::DataKeyChange),
 }
 
 /// The arguments of [`Change::InitCluster`].

@@ -5,7 +5,8 @@ use crate::ldap::LdapChange;
 use crate::{
     AclChange, Activity, CertificateChange, Change, ColdTierChange, CredentialChange, CredentialEdit,
     CustomerChange, DkimChange, ErasureStep, HostingChange, ImapImportChange, NodeChange, OpenIdChange,
-    OwnerChange, PermissionsChange, RoleChange, ScramChange, ScriptChange, SignInChange, SrsChange,
+    OwnerChange, PermissionsChange, RoleChange, ScramChange, ScriptChange, ShardChange, SignInChange,
+    SrsChange,
 };
 use estafette_record::cluster_formats;
 
@@ -22,7 +23,7 @@ cluster_formats!(Change {
         ChangeCustomerLimits, HoldMailing, ConfirmMailing, SetCustomerPool, Branding,
     ],
     FORMAT_REBALANCING: [SetRebalancing],
-    FORMAT_V0_2: [SharedSettings, PublishDns],
+    FORMAT_V0_2: [SharedSettings, PublishDns, RememberRepository, Restore, DataKey],
 } nested {
     Ldap: 1, ChangeNode: change, Dkim: change, Srs: 0, Certificate: 0, Hosting: 0, Credential: 0, Owner: change,
     SignIn: change, Permissions: 0, ImapImport: change, Customer: 0, Role: 0, Erasure: 1, Migration: 0,
@@ -30,6 +31,7 @@ cluster_formats!(Change {
     OpenId: 0,
     ColdTier: 0,
     Claim: 0,
+    Shard: 1,
 });
 
 cluster_formats!(PermissionsChange {
@@ -87,7 +89,7 @@ cluster_formats!(CredentialEdit {
 
 cluster_formats!(ClaimChange { FORMAT_V0_2: [Prove, Displace, NoteMx] });
 
-cluster_formats!(ColdTierChange { FORMAT_COLD_TIER: [Init, Run, Recall, Resume] });
+cluster_formats!(ColdTierChange { FORMAT_COLD_TIER: [Init, Run, Recall, Resume], FORMAT_V0_2: [TakeOver] });
 
 cluster_formats!(CustomerChange { FORMAT_FIRST: [Create, Update, Delete], FORMAT_V0_2: [SetBudgets] });
 
@@ -141,6 +143,8 @@ cluster_formats!(RoleChange { FORMAT_FIRST: [CreateAccount, SetAllowance, Assign
 cluster_formats!(ScramChange { FORMAT_FIRST: [Init, Store, DeleteAll] });
 
 cluster_formats!(ScriptChange { FORMAT_FIRST: [Put, Activate, Delete, Rename] });
+
+cluster_formats!(ShardChange { FORMAT_V0_2: [SetAvailable, BeginRebuild, EndRebuild] });
 
 cluster_formats!(SignInChange {
     FORMAT_FIRST: [CreateToken, RevokeToken, Link, Unlink, SetSharedPassword, SetSingleSession],

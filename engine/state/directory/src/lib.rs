@@ -79,8 +79,12 @@ pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditPage, AuditQuery, A
 pub use authorship::{LeftSetting, SettingHolder};
 pub use budget::{BudgetRefusal, CustomerBudgets};
 pub use cluster::cold_tier::{ColdTierChange, ColdTierRecord};
+pub use cluster::data_key::{DataKeyChange, ResealedRow, resealed_rows};
 pub use cluster::decide::nodes::check_node_address;
 pub use cluster::placement::{Step, next_step, plan_placement, shards_wanted};
+pub use cluster::repository::KnownRepository;
+pub use cluster::restore::{ClusterRestore, RestoreChange};
+pub use cluster::shard_groups::{RebuildSource, ShardChange, ShardGroup, ShardRebuild};
 pub use cluster::shared_settings::{
     SettingEdit, SettingsChange, SettingsRevision, SettingsState, SharedSetting, SharedValue,
 };
@@ -174,7 +178,7 @@ pub use resolve::{
     DEPTH_MAX, MailboxTarget, OutsideTarget, Resolution, STEPS_MAX, TARGETS_MAX, Targets, Via,
 };
 pub use roles::{Allowance, RoleChange, RoleRefusal, Totals};
-pub use seal::{DataKey, SealError, Sealed};
+pub use seal::{DataKey, KeyId, SealError, Sealed};
 pub use store::image::Image;
 pub use store::journal::{JOURNAL_MIN, Touched};
 pub use store::rows::{NoRows, RowSource, Rows, Visit, key_range};

@@ -239,12 +239,13 @@ impl Directory {
     }
 
     /// The shard with the fewest accounts, excluding `other`. Incoming shard moves count, and shards
-    /// that are being drained come last.
+    /// that are being drained or have no quorum come last.
     pub fn emptiest_shard_but(&self, other: Option<ShardId>) -> Option<ShardId> {
         let coming = |shard| self.shard_moves().filter(|shard_move| shard_move.to == shard).count() as u64;
         let shards = self.shards.iter().copied().filter(|shard| Some(*shard) != other);
         shards.min_by_key(|shard| {
-            (self.rebalancing().draining.contains(shard), self.shard_load(*shard) + coming(*shard), *shard)
+            let load = self.shard_load(*shard) + coming(*shard);
+            (!self.is_available(*shard), !self.takes_accounts(*shard), load, *shard)
         })
     }
 

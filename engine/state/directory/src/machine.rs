@@ -64,6 +64,9 @@ impl Machine for DirectoryMachine {
         let Context { time_ms, time_in_doubt, index, seed, .. } = *context;
         let at = At { time_ms, time_in_doubt, index, seed };
         let applied = self.view.apply(&at, &command, &mut TransactionRows(tx)).map_err(machine_error)?;
+        if matches!(command.change, Change::DataKey(_)) {
+            self.view.activate_key_version();
+        }
         if applied.is_ok() {
             self.view.notify(|observer, directory| notify(observer, directory, &command.change));
         }
@@ -101,6 +104,7 @@ impl Machine for DirectoryMachine {
     fn load(&mut self, rows: &dyn Read) -> Result<(), MachineError> {
         let directory = Directory::load(&StoreRows(rows)).map_err(machine_error)?;
         self.view.replace(directory);
+        self.view.activate_key_version();
         self.view.notify(|observer, directory| observer.replaced(directory));
         Ok(())
     }

@@ -227,6 +227,18 @@ pub enum Refusal {
         /// The number of accounts.
         #[n(1)] accounts: u64,
     },
+    /// Another rebuild of the shard has begun or ended meanwhile.
+    #[error("another rebuild of shard {shard} has begun or ended meanwhile; check `estafette cluster status`")]
+    #[n(82)] ShardRebuilt {
+        /// The shard.
+        #[n(0)] shard: u32,
+    },
+    /// The change must wait until a restore has replicated all mail.
+    #[error("the cluster is being restored; wait for the end, which `estafette backup progress` shows")]
+    #[n(83)] Restoring,
+    /// The change concerns a restore, and there is none.
+    #[error("no restore of the cluster is in progress")]
+    #[n(84)] NotRestoring,
     /// The hash is not Argon2id in PHC string format.
     #[error("the password hash is not Argon2id in PHC form")]
     #[n(29)] PasswordHash,
@@ -468,6 +480,9 @@ impl Refusal {
             Refusal::OtherDomain => "other-domain",
             Refusal::NoMailbox => "no-mailbox",
             Refusal::ShardInUse { .. } => "shard-in-use",
+            Refusal::ShardRebuilt { .. } => "shard-rebuilt",
+            Refusal::Restoring => "restoring",
+            Refusal::NotRestoring => "not-restoring",
             Refusal::PasswordHash => "password-hash",
             Refusal::Credential(refusal) => refusal.code(),
             Refusal::Customer(refusal) => refusal.code(),

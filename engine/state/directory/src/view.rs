@@ -78,6 +78,13 @@ impl View {
         &self.0.data_key
     }
 
+    /// Lets the version of the data key seal that the directory names. Returns false if this node lacks it.
+    pub fn activate_key_version(&self) -> bool {
+        // The lock keeps a later version from being activated first.
+        let directory = self.read();
+        directory.active_key_version().is_none_or(|id| self.data_key().activate(id))
+    }
+
     /// Locks the directory for reading. A thread may hold several guards at once.
     pub fn read(&self) -> ReadGuard<'_> {
         // A reader normally queues behind a waiting writer. A nested one must not, because that writer

@@ -60,17 +60,23 @@ pub fn blob_of(key: &[u8], value: &[u8]) -> Option<BlobHash> {
     referenced_blob(Parsed::of(key)?.kind, value).flatten().map(|(hash, _)| hash)
 }
 
-/// The form of a row in a backup, which holds all mail itself and names no pack.
+/// Decodes a row that describes the content of an email; `None` for any other.
+pub fn email_of(key: &[u8], value: &[u8]) -> Option<(EmailId, EmailContent)> {
+    let key = Parsed::of(key).filter(|key| key.kind == Kind::Email)?;
+    Some((EmailId(key.long()?), EmailContent::decode(value)?))
+}
+
+/// The form of a row in a copy of an account that holds all mail itself, and names no cold pack.
 pub enum Saved {
-    /// The row is saved as it is.
+    /// The row stays as it is.
     Unchanged,
     /// The row exists only for the cold tier.
     Omitted,
-    /// The row of a cold email is saved with this value, which refers to the blob.
+    /// The row of a cold email gets this value, which refers to the blob.
     Local(Vec<u8>, ColdEmail),
 }
 
-/// Decides how a backup saves a row.
+/// Converts a row for a copy of its account that does without the cold tier.
 pub fn saved_form(key: &[u8], value: &[u8]) -> Saved {
     let local = |key: Parsed<'_>| {
         let content = EmailContent::decode(value)?;

@@ -15,6 +15,9 @@ pub struct BackupLocation {
     pub key_file: Option<String>,
     /// Whether the repository is not encrypted.
     pub no_encryption: bool,
+    /// Reads a bucket with versions as it was at this time, in milliseconds since the Unix epoch.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub as_of_ms: Option<u64>,
 }
 
 /// The outcome of the latest verification of a backup.
@@ -60,6 +63,19 @@ pub struct Backup {
     /// Whether its time lies in the future, because a clock was or is wrong. No prune deletes it.
     #[serde(default)]
     pub future: bool,
+    /// The shards that could not be read. The backup has their last saved state instead.
+    #[serde(default)]
+    pub missing_shards: Vec<MissingShard>,
+}
+
+/// A shard that a backup could not read.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct MissingShard {
+    /// The number of the shard.
+    pub shard: u32,
+    /// The time of the state that was carried forward, in milliseconds since the Unix epoch; `null` if no
+    /// backup had the shard.
+    pub time_ms: Option<u64>,
 }
 
 /// A repository. The route of an account gives only the IDs, times and states of the backups, and
@@ -76,14 +92,35 @@ pub struct BackupList {
     pub next_ms: Option<u64>,
     /// Why the repository cannot be read.
     pub error: Option<String>,
+    /// Why the repository is not accepted as that of the cluster. No backup is taken until it is adopted.
+    #[serde(default)]
+    pub unconfirmed: Option<String>,
     /// The nightly and the requested backups, newest first.
     pub items: Vec<Backup>,
     /// The continuous backups, newest first.
     pub continuous: Vec<Backup>,
     /// The time up to which the continuous backup has all changes, in milliseconds since the Unix epoch.
     pub current_ms: Option<u64>,
+    /// The latest drill.
+    #[serde(default)]
+    pub drill: Option<BackupDrill>,
     /// The latest jobs of that node since its start, newest first.
     pub jobs: Vec<BackupJob>,
+}
+
+/// The outcome of restoring a sample of accounts, and comparing them with the live ones.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct BackupDrill {
+    /// Its time, in milliseconds since the Unix epoch.
+    pub time_ms: u64,
+    /// The ID of the backup.
+    pub backup: Option<String>,
+    /// The accounts that were restored.
+    pub accounts: u64,
+    /// Their messages.
+    pub messages: u64,
+    /// Why it has failed.
+    pub error: Option<String>,
 }
 
 /// A request to read a backup and check it against its hashes.
@@ -172,7 +209,7 @@ impl ImageFile {
     /// The image as a repository.
     pub fn location(&self) -> BackupLocation {
         let ImageFile { path, key_file, no_encryption } = self.clone();
-        BackupLocation { repository: Some(path), key_file, no_encryption }
+        BackupLocation { repository: Some(path), key_file, no_encryption, as_of_ms: None }
     }
 }
 
@@ -231,6 +268,10 @@ pub enum BackupJobKind {
     Export,
     /// Imports an image.
     Import,
+    /// Restores a sample of accounts, and compares them with the live ones.
+    Drill,
+    /// Encrypts the repository with its first key.
+    Rekey,
     /// Takes a backup, verifies it and prunes.
     Scheduled,
 }
@@ -291,6 +332,9 @@ pub struct BackupResult {
     pub held_queued: u64,
     /// The bytes that were written to the repository.
     pub written_bytes: u64,
+    /// The objects that were encrypted with the first key.
+    #[serde(default)]
+    pub rekeyed: u64,
     /// The bytes of the packs that were deleted.
     pub deleted_bytes: u64,
     /// The IDs of the backups that were deleted.

@@ -35,6 +35,7 @@ mod branding;
 mod certificate;
 mod clocks;
 mod cluster;
+mod cluster_restore;
 mod cold_tier;
 mod credential;
 mod csv_file;
@@ -71,6 +72,7 @@ mod service_mail;
 mod session;
 mod settings;
 mod shaping;
+mod shard_rebuild;
 mod sign_in;
 mod signing;
 pub mod socket;
@@ -101,9 +103,9 @@ pub use apply::{
 };
 pub use audit::{AuditEntry, AuditQuery};
 pub use backup::{
-    Backup, BackupBrowse, BackupFolder, BackupJob, BackupJobKind, BackupJobState, BackupList, BackupLocation,
-    BackupProblem, BackupPrune, BackupRestore, BackupResult, BackupState, BackupVerify, DumpQuery,
-    ImageExport, ImageFile, ImageImport,
+    Backup, BackupBrowse, BackupDrill, BackupFolder, BackupJob, BackupJobKind, BackupJobState, BackupList,
+    BackupLocation, BackupProblem, BackupPrune, BackupRestore, BackupResult, BackupState, BackupVerify,
+    DumpQuery, ImageExport, ImageFile, ImageImport, MissingShard,
 };
 pub use branding::{Branding, BrandingFields, BrandingUpdate};
 pub use certificate::{Certificate, CertificateRequest, CertificateSource, CertificateState, NewCertificate};
@@ -114,6 +116,7 @@ pub use cluster::{
     NewJoinToken, NewMigration, NodeFault, NodeRef, NodeStanding, NodeUpdate, PlannedMigration,
     RebalancePlan, RebalanceRequest, Replica, ReplicaChecksum, StartedMigration,
 };
+pub use cluster_restore::{ClusterRestore, DataKeyRotation, NodeRestore, RestoreAmendment, RestorePhase};
 pub use cold_tier::{ColdShard, ColdTierRun, ColdTierState, ColdTierStatus};
 pub use credential::{
     AppPassword, CreatedAppPassword, CreatedSingleUseLink, CredentialStatus, ExternalStep, IssuedPassword,
@@ -211,6 +214,7 @@ pub use settings::{
     SettingsResult, SettingsRevision, SettingsTest, SettingsTestResults, SettingsUpdate, TestedService,
 };
 pub use shaping::{QueueDestination, QueueDestinations, QueueSlowDown, QueueSuspension};
+pub use shard_rebuild::{NewShardRebuild, ShardRebuildPlan, ShardRebuildSource, ShardRebuildStatus};
 pub use sign_in::{
     AccountChoice, ApiToken, ApiTokenQuery, CreatedApiToken, LinkedAccount, LinkedAccounts, NewApiToken,
     NewLink, NewSharedSignIn, RevokedApiToken, SecondFactorAnswer, SessionAccount, SessionConfirmation,

@@ -1,4 +1,5 @@
-//! Handlers for `/backups`, which are for operators, and for `/accounts/{account}/storage/backups`.
+//! Handlers for `/backups`, `/cluster/shard-rebuilds` and `/cluster/data-key`, which are for operators,
+//! and for `/accounts/{account}/storage/backups`.
 //!
 //! The routes of an account confine their jobs to that account and to the configured repository. Work
 //! on a repository is a job: the response describes it, and the client polls it until it has ended.
@@ -15,7 +16,7 @@ use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_backup::{Error, Requester, Task};
 use estafette_directory::{Account, Activity, Directory, Refusal};
-use estafette_types::AccountId;
+use estafette_types::{AccountId, ShardId};
 use std::sync::Arc;
 
 /// The most characters of a name in an entry of the audit log.
@@ -27,6 +28,14 @@ pub(crate) fn routes() -> Vec<Route> {
     routes![
         op::ListBackups => list,
         op::CreateBackup => create,
+        op::AdoptRepository => adopt,
+        op::RebuildShard => rebuild_shard,
+        op::GetShardRebuild => shard_rebuild,
+        op::GetClusterRestore => cluster_restore,
+        op::AmendClusterRestore => amend_cluster_restore,
+        op::RotateDataKey => rotate_data_key,
+        op::DrillBackup => drill,
+        op::RekeyBackups => rekey,
         op::VerifyBackup => verify,
         op::PruneBackups => prune,
         op::RestoreFromBackup => restore,
@@ -81,6 +90,8 @@ fn activities(directory: &Directory, task: &Task) -> Vec<Activity> {
         | Task::Prune(_)
         | Task::Export(_)
         | Task::Import(_)
+        | Task::Drill(_)
+        | Task::Rekey(_)
         | Task::Scheduled => Vec::new(),
     }
 }
@@ -127,6 +138,91 @@ async fn create(
     JsonBody(input): JsonBody<wire::BackupLocation>,
 ) -> Job {
     submit(&api, caller, None, Task::Create(input)).await
+}
+
+fn operator(caller: Caller) -> Requester {
+    Requester { actor: caller.actor, origin: caller.origin, only: None }
+}
+
+/// Handles [`op::AdoptRepository`].
+async fn adopt(State(api): State<ClusterApi>, caller: Caller) -> Result<Json<wire::BackupList>, ApiError> {
+    api.group.backups.adopt(operator(caller)).await.map_err(failure)?;
+    api.group.backups.list(wire::BackupLocation::default(), None).await.map(Json).map_err(failure)
+}
+
+/// Handles [`op::RebuildShard`].
+async fn rebuild_shard(
+    State(api): State<ClusterApi>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::NewShardRebuild>,
+) -> Result<Json<wire::ShardRebuildPlan>, ApiError> {
+    match api.group.backups.rebuild_shard(&input, operator(caller)).await {
+        Ok(plan) => Ok(Json(plan)),
+        Err(Error::Invalid(reason)) => {
+            Err(Coded::new(StatusCode::CONFLICT, "cannot-rebuild-shard", reason).into())
+        }
+        Err(Error::Peers(error)) => Err(error.into()),
+        Err(error) => Err(failure(error)),
+    }
+}
+
+/// Handles [`op::GetShardRebuild`].
+async fn shard_rebuild(
+    State(api): State<ClusterApi>,
+    PathParam(shard): PathParam<u32>,
+) -> Result<Json<wire::ShardRebuildStatus>, ApiError> {
+    api.group.backups.shard_rebuild(ShardId(shard)).await.map(Json).map_err(failure)
+}
+
+/// Handles [`op::GetClusterRestore`].
+async fn cluster_restore(State(api): State<ClusterApi>) -> Result<Json<wire::ClusterRestore>, ApiError> {
+    Ok(Json(api.group.backups.cluster_restore().await))
+}
+
+/// Handles [`op::AmendClusterRestore`].
+async fn amend_cluster_restore(
+    State(api): State<ClusterApi>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::RestoreAmendment>,
+) -> Result<Json<wire::ClusterRestore>, ApiError> {
+    match api.group.backups.amend_restore(&input, operator(caller)).await {
+        Ok(()) => Ok(Json(api.group.backups.cluster_restore().await)),
+        Err(Error::Peers(error)) => Err(error.into()),
+        Err(error) => Err(failure(error)),
+    }
+}
+
+/// Handles [`op::RotateDataKey`].
+async fn rotate_data_key(
+    State(api): State<ClusterApi>,
+    caller: Caller,
+) -> Result<Json<wire::DataKeyRotation>, ApiError> {
+    let id = match api.group.key_rotation.rotate(caller.actor, caller.origin).await {
+        Err(error @ estafette_controller::Error::KeyRotation(_)) => {
+            return Err(Coded::new(StatusCode::CONFLICT, "cannot-rotate-key", error).into());
+        }
+        other => other?,
+    };
+    let versions = api.peers.directory().data_key().version_count() as u64;
+    Ok(Json(wire::DataKeyRotation { id: hex::encode(id), versions }))
+}
+
+/// Handles [`op::DrillBackup`].
+async fn drill(
+    State(api): State<ClusterApi>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::BackupLocation>,
+) -> Job {
+    submit(&api, caller, None, Task::Drill(input)).await
+}
+
+/// Handles [`op::RekeyBackups`].
+async fn rekey(
+    State(api): State<ClusterApi>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::BackupLocation>,
+) -> Job {
+    submit(&api, caller, None, Task::Rekey(input)).await
 }
 
 /// Handles [`op::VerifyBackup`].

@@ -1,5 +1,5 @@
 //! Turns the survivor of a cluster that has lost its quorum for good into a standalone node
-//! (decision 075).
+//! (decision 075). With a [`Continuation`], several survivors stay a cluster instead.
 //!
 //! The steps are [`inspect`], [`begin`], [`replay`], [`gaps`] and [`finish`]. The caller fills the gaps
 //! from a backup. The node cannot start between the second step and the end of the last, and the whole
@@ -11,8 +11,10 @@
 //! - No UID, ModSeq or account ID that the lost end of a log may have assigned is assigned again.
 //! - An account whose data was not found is marked as awaiting it, and never looks empty.
 
+mod members;
 mod survivors;
 
+pub use members::{Continuation, KeptNode};
 pub use survivors::Survivor;
 
 use crate::Error;
@@ -54,6 +56,9 @@ pub struct RecoveryPlan {
     pub missing_messages: usize,
     /// The ID and the time of the backup that supplies the shards without a survivor.
     pub backup: Option<(String, u64)>,
+    /// The value of `--keep` with which another survivor keeps this node.
+    #[serde(skip)]
+    as_kept: Option<KeptNode>,
     /// The best replica of each group among the survivors.
     #[serde(skip)]
     replicas: Vec<Replica>,
@@ -91,7 +96,7 @@ impl RecoveryPlan {
                  --all`, add a newer --survivor, or give up its changes with an older --backup or --no-backup"
             )));
         }
-        for one in self.shards.iter_mut().filter(|one| is_stale(GroupId::shard(one.shard))) {
+        for one in self.shards.iter_mut().filter(|one| is_stale(one.group)) {
             one.changed_ms = None;
             one.survivor = None;
         }
@@ -107,9 +112,10 @@ impl RecoveryPlan {
     /// Returns the ID of the backup if it replaces a stale replica. The caller must then verify it before
     /// [`begin`], which deletes that replica.
     pub fn replacing_backup(&self) -> Option<&str> {
-        let has_replica = |shard: &ShardId| changed_ms(&self.replicas, GroupId::shard(shard.0)).is_some();
+        let is_replaced =
+            |one: &ShardPlan| one.survivor.is_none() && changed_ms(&self.replicas, one.group).is_some();
         let (id, _) = self.backup.as_ref()?;
-        self.missing_shards().iter().any(has_replica).then_some(id)
+        self.shards.iter().any(is_replaced).then_some(id)
     }
 
     /// Describes the plan for the operator. `time` formats a time in ms since 1970.
@@ -140,6 +146,9 @@ impl RecoveryPlan {
             let warning = if one.is_listening { ", WHICH STILL ACCEPTS CONNECTIONS" } else { "" };
             format!("  node {} at {}{warning}", one.node, one.address)
         }));
+        lines.extend(
+            self.as_kept.map(|own| format!("A recovery on another node keeps this one with --keep {own}")),
+        );
         lines
     }
 
@@ -183,6 +192,9 @@ pub struct ShardPlan {
     pub changed_ms: Option<u64>,
     /// The data directory of that survivor.
     pub survivor: Option<PathBuf>,
+    /// Its Raft group.
+    #[serde(skip)]
+    group: GroupId,
 }
 
 fn refuse(reason: impl Into<String>) -> Error {
@@ -225,18 +237,24 @@ pub fn inspect(node: &Survivor, others: &[Survivor]) -> Result<RecoveryPlan, Err
         address: node.address.clone(),
         is_listening: is_listening(&node.address),
     });
-    let shards = directory.shards().iter().map(|shard| ShardPlan {
-        shard: shard.0,
-        accounts: directory.shard_load(*shard),
-        changed_ms: best.get(&GroupId::shard(shard.0)).map(|(replica, _)| replica.changed_ms),
-        survivor: best.get(&GroupId::shard(shard.0)).map(|(_, holder)| holder.data.clone()),
+    let shards = directory.shards().iter().map(|shard| {
+        let group = directory.surviving_shard_group(*shard);
+        ShardPlan {
+            shard: shard.0,
+            accounts: directory.shard_load(*shard),
+            changed_ms: best.get(&group).map(|(replica, _)| replica.changed_ms),
+            survivor: best.get(&group).map(|(_, holder)| holder.data.clone()),
+            group,
+        }
     });
     let missing_messages = missing_messages(store)?;
+    let as_kept = |(node, (term, _, index))| KeptNode { node, position: (term, index) };
     Ok(RecoveryPlan {
         former_nodes: former_nodes.collect(),
         voters: control.voters,
         directory_ms: control.changed_ms,
         backup: None,
+        as_kept: own.filter(|_| others.is_empty()).zip(control.last).map(as_kept),
         replicas: best.values().map(|(replica, _)| *replica).collect(),
         cluster: directory.cluster().map(|cluster| cluster.id),
         shards: shards.collect(),
@@ -297,7 +315,7 @@ pub async fn replay(mail: &MailStore) -> Result<(), Error> {
     let shards = mail.directory().read().shards().to_vec();
     let replayed = async {
         for shard in shards {
-            let id = GroupId::shard(shard.0);
+            let id = mail.directory().read().surviving_shard_group(shard);
             if raft.has_log(id)? {
                 raft.join(id, Box::new(mail.shard_machine(shard))).await?.ready().await?;
             }
@@ -331,7 +349,7 @@ pub fn gaps(store: &Store) -> Result<(Vec<ShardId>, Vec<AccountRef>), Error> {
 
 fn lost_shards(directory: &Directory, replicas: &[Replica]) -> Vec<ShardId> {
     let shards = directory.shards().iter().copied();
-    shards.filter(|shard| changed_ms(replicas, GroupId::shard(shard.0)).is_none()).collect()
+    shards.filter(|shard| changed_ms(replicas, directory.surviving_shard_group(*shard)).is_none()).collect()
 }
 
 /// The time of the oldest state with which [`finish`] continues, in ms since 1970.
@@ -344,7 +362,7 @@ pub fn oldest_state_ms(store: &Store, backup_ms: u64) -> Result<u64, Error> {
     let of = |group| changed_ms(&replicas, group).unwrap_or(backup_ms);
     let accounts = directory
         .kept_accounts()
-        .filter_map(|one| Some(of(GroupId::shard(one.shard?.0)).max(one.created_ms)));
+        .filter_map(|one| Some(of(directory.surviving_shard_group(one.shard?)).max(one.created_ms)));
     Ok(accounts.fold(of(GroupId::CONTROL), u64::min))
 }
 
@@ -385,7 +403,7 @@ pub fn finish(
     for (account, home, created_ms, name) in accounts.collect::<Vec<_>>() {
         let (shard, is_complete) =
             best_shard(store, directory.shards(), AccountRef { shard: home, account })?;
-        let changed_ms = changed_ms(&replicas, GroupId::shard(shard.0));
+        let changed_ms = changed_ms(&replicas, directory.shard_group(shard));
         let mut tx = store.transaction();
         if shard != home {
             let change = Change::AssignShard { account, shard };
@@ -413,7 +431,7 @@ pub fn finish(
     }
     // Until a shard has a log, a repeated recovery fills it anew.
     for shard in lost_shards(&directory, &replicas) {
-        recovery::start_log(store, GroupId::shard(shard.0), FIRST_NODE, backup_ms.min(now_ms()))?;
+        recovery::start_log(store, directory.shard_group(shard), FIRST_NODE, backup_ms.min(now_ms()))?;
     }
     recovery::purge_logs(store)?;
     // The files describe the logs as they were.
@@ -510,6 +528,7 @@ mod tests {
             cluster: None,
             missing_messages: 0,
             backup: None,
+            as_kept: None,
         };
         assert!(plan(2).check_quorum_is_lost().is_ok());
         assert!(plan(3).check_quorum_is_lost().is_err());
@@ -526,11 +545,12 @@ mod tests {
                 former_nodes: Vec::new(),
                 voters: 3,
                 directory_ms: 0,
-                shards: vec![ShardPlan { shard: 1, accounts: 1, changed_ms: Some(900), survivor }],
+                shards: vec![ShardPlan { shard: 1, accounts: 1, changed_ms: Some(900), survivor, group }],
                 replicas: vec![replica],
                 cluster: Some([1; 16]),
                 missing_messages: 0,
                 backup: None,
+                as_kept: None,
             };
             plan.use_backup("id".to_owned(), 100, cluster, &BTreeMap::from([(group, (1, 20))])).unwrap();
             plan.missing_shards().len()

@@ -62,7 +62,7 @@ pub(super) fn best<'a>(own: &'a Survivor, others: &'a [Survivor]) -> Result<Best
 pub(super) fn gather(own: &Survivor, others: &[Survivor], shards: &[ShardPlan]) -> Result<(), Error> {
     let mut best = best(own, others)?;
     for one in shards.iter().filter(|one| one.survivor.is_none()) {
-        best.remove(&GroupId::shard(one.shard));
+        best.remove(&one.group);
     }
     let mut groups = vec![
         (GroupId::CONTROL, vec![(Family::Directory, estafette_directory::key_range())], None),
@@ -70,8 +70,14 @@ pub(super) fn gather(own: &Survivor, others: &[Survivor], shards: &[ShardPlan]) 
     ];
     groups.extend(shards.iter().map(|one| {
         let machine = ShardMachine::new(ShardId(one.shard), Arc::default(), Arc::default());
-        (GroupId::shard(one.shard), machine.ranges(), machine.references())
+        (one.group, machine.ranges(), machine.references())
     }));
+    // This node may have the log of another generation of a shard, whose rows are replaced below.
+    for replica in recovery::replicas(&own.store)? {
+        if groups.iter().all(|(group, ..)| *group != replica.group) {
+            recovery::replace(&own.store, None, replica.group, &[], None)?;
+        }
+    }
     for (group, ranges, references) in groups {
         let holder = best.get(&group).map(|(_, holder)| *holder);
         if holder.is_none_or(|holder| holder.data != own.data) {

@@ -11,7 +11,6 @@
 use estafette_directory::{Change, Directory, FORMAT_REBALANCING, NodeState};
 use estafette_node::Peers;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
-use estafette_raft::GroupId;
 use estafette_types::{AccountId, ShardId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -81,7 +80,7 @@ impl Rebalancer {
         let is_healthy =
             directory.nodes().all(|node| node.state != NodeState::Active || peers.reaches(node.id));
 
-        if !is_healthy || directory.format() < FORMAT_REBALANCING {
+        if !is_healthy || directory.format() < FORMAT_REBALANCING || directory.cluster_restore().is_some() {
             return None;
         }
         let settings = directory.rebalancing();
@@ -110,8 +109,9 @@ pub(crate) fn start(peers: &Arc<Peers>, jobs: &mut Jobs) {
 }
 
 async fn run(peers: Arc<Peers>, rebalancer: &mut Rebalancer) -> JobResult {
-    let voters =
-        async |shard: ShardId| peers.leader_status(GroupId::shard(shard.0)).await.map(|status| status.voters);
+    let voters = async |shard: ShardId| {
+        peers.leader_status(peers.shard_group(shard)).await.map(|status| status.voters)
+    };
     let Some(((from, to), accounts)) = rebalancer.plan(&peers) else { return Ok(Done) };
     let Some((had, gets)) = voters(from).await.zip(voters(to).await) else { return Ok(Done) };
     for account in accounts.into_iter().filter(|_| gets >= had) {

@@ -25,7 +25,7 @@ use estafette_mailbox::{
     AccountRef, AccountState, Action, Batch, Refusal, Response, ShardMoveId, Transfer, TransferredRow, read,
 };
 use estafette_mailstore::{AccountLocator, shard_move_id};
-use estafette_raft::{GroupId, NewBlob, NodeId, Status, blocking};
+use estafette_raft::{NewBlob, NodeId, Status, blocking};
 use estafette_storage::BlobHash;
 use estafette_types::ShardId;
 use futures_util::StreamExt;
@@ -405,7 +405,7 @@ impl Job {
     }
 
     async fn target(&self) -> Result<Status, NotReady> {
-        let group = GroupId::shard(self.to.shard.0);
+        let group = self.cluster.peers.shard_group(self.to.shard);
         self.cluster.peers.leader_status(group).await.ok_or(NotReady::NoLeader)
     }
 

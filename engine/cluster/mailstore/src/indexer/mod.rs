@@ -18,7 +18,6 @@ use crate::session::blocking;
 use crate::{Error, MailStore};
 use estafette_mailbox::{AccountRef, AccountView, Listener, Notification, Topic, read};
 use estafette_node::job::{Done, Due, Job, JobResult, Jobs, NotDue};
-use estafette_raft::GroupId;
 use estafette_search_index::{Reader, Review, Writer, next_indexed};
 use estafette_types::ShardId;
 use parking_lot::RwLock;
@@ -251,7 +250,7 @@ impl MailStore {
         let _step = self.indexer.steps.read();
         let rows = self.store.view();
         // Emails whose rows are not installed yet would be taken for deleted.
-        if estafette_raft::is_installing(&rows, GroupId::shard(at.shard.0))? {
+        if estafette_raft::is_installing(&rows, self.peers.shard_group(at.shard))? {
             return Ok(None);
         }
         let Some(view) = AccountView::new(rows, at)? else {

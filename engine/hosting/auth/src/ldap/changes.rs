@@ -22,7 +22,8 @@ pub(super) enum Checked {
 
 impl Authenticator {
     pub(super) fn stored_tag(&self, account: AccountId, password: &str) -> PasswordTag {
-        let mut hasher = blake3::Hasher::new_keyed(&self.peers.directory().data_key().derive("ldap change"));
+        let mut hasher =
+            blake3::Hasher::new_keyed(&self.peers.directory().data_key().derive_lasting("ldap change"));
         let hash = hasher.update(&account.0.to_be_bytes()).update(password.as_bytes()).finalize();
         hash.as_bytes().first_chunk().copied().map_or(0, PasswordTag::from_be_bytes)
     }

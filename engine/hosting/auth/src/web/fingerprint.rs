@@ -42,7 +42,8 @@ pub struct Fingerprint {
 
 impl SignIns {
     fn digest(&self, directory: &Directory, account: &Account, of: CredentialId<'_>) -> Option<Fingerprint> {
-        let mut hasher = blake3::Hasher::new_keyed(&self.mail.directory().data_key().derive("fingerprint"));
+        let key = self.mail.directory().data_key().derive_lasting("fingerprint");
+        let mut hasher = blake3::Hasher::new_keyed(&key);
         for number in generations(directory, account).chain([account.id.0]) {
             hasher.update(&number.to_be_bytes());
         }

@@ -80,8 +80,9 @@ pub(crate) fn export(job: &ImageJob<'_>, live: &Live, request: &wire::ImageExpor
 
 fn save_directory(saver: &mut Saver<'_>, live: &Live, rows: Vec<(Vec<u8>, Vec<u8>)>) -> Result<Part, Error> {
     let from = live.hold(live.mail.store().view())?;
-    let mut tree =
-        Tree::new("the directory".to_owned(), Family::Directory, estafette_directory::key_range(), None);
+    let part =
+        Part::new("the directory".to_owned(), Family::Directory, estafette_directory::key_range(), None);
+    let mut tree = Tree::new(part)?;
     for (key, mut value) in rows {
         live.mail.directory().data_key().reseal(&saver.manifest.data_key, &mut value)?;
         saver.row(&from, &mut tree, &key, &value)?;
@@ -117,7 +118,8 @@ fn save_account(saver: &mut Saver<'_>, live: &Live, id: AccountId) -> Result<Opt
         let Some(row) = head.flatten() else { return Ok(None) };
         saver.manifest.messages += row.messages;
         saver.manifest.bytes += row.bytes;
-        let mut tree = Tree::new(name, Family::Row, backup::account_range(at), Some((id.0, created_ms)));
+        let mut tree =
+            Tree::new(Part::new(name, Family::Row, backup::account_range(at), Some((id.0, created_ms))))?;
         saver.scan(&from, &mut tree, backup::account_range(at))?;
         return saver.finish(&from, tree).map(Some);
     }

@@ -67,13 +67,13 @@ impl Restorer<'_> {
     /// Gives staged rows their epoch and margins. `left` is the tombstone of the account in its shard.
     pub(super) fn reopen(&self, old: &Staged, left: Option<AccountRow>) -> Result<AccountRow, Error> {
         let store = &self.run.cache.store;
-        let backup_ms = self.manifest.time_ms;
+        let backup_ms = self.manifest.oldest_ms();
         let mut how = Reopening::new(backup_ms, now_ms(), false);
         if let Some(left) = left {
             how = how.beyond(read::account(store, old.at)?.as_ref(), &left);
         }
         if !self.dry_run && self.manifest.subject.is_none() {
-            let state_ms = backup_ms.saturating_add(self.manifest.duration_ms);
+            let state_ms = self.manifest.time_ms.saturating_add(self.manifest.duration_ms);
             crate::margins::record_installation(self.run, how, state_ms);
         }
         let mut tx = store.transaction();

@@ -4,6 +4,7 @@ use super::Restorer;
 use crate::Error;
 use crate::cache::{Buffer, SCRATCH};
 use crate::format::{Node, Part};
+use crate::tree::local_value;
 use crate::walk::Walk;
 use estafette_directory::{Directory, StoreRows};
 use estafette_mailbox::{AccountRef, backup};
@@ -94,12 +95,13 @@ impl Restorer<'_> {
             if let Node::Rows(rows) = node {
                 let batch = buffer.batch()?;
                 for row in rows {
-                    let mut value = row.value.to_vec();
+                    let key = [prefix, row.key].concat();
+                    let Some(mut value) = local_value(family, &key, row.value) else { continue };
                     // An image, or the backup of another cluster, has another data key.
                     if family == Family::Directory {
                         self.manifest.data_key.reseal(self.live.mail.directory().data_key(), &mut value)?;
                     }
-                    batch.put(family, [prefix, row.key].concat(), value);
+                    batch.put(family, key, value);
                 }
             }
             Ok(())

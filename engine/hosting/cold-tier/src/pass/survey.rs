@@ -6,7 +6,6 @@ use crate::pack::MESSAGE_MAX_BYTES;
 use crate::{ColdTier, Error};
 use estafette_mailbox::cold::{self, PackId, State};
 use estafette_mailbox::{AccountRef, AccountState, AccountView, read};
-use estafette_raft::GroupId;
 use estafette_search_index::Reader;
 use estafette_types::EmailId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -52,7 +51,7 @@ impl Survey {
         tier.blocking(move |tier| {
             let rows = tier.mail.store().view();
             // A replica that is being replaced or removed has only some rows, and packs would look unused.
-            let is_installing = estafette_raft::is_installing(&rows, GroupId::shard(at.shard.0));
+            let is_installing = estafette_raft::is_installing(&rows, tier.mail.peers().shard_group(at.shard));
             if is_installing? || !tier.mail.shards().is_local(at.shard) {
                 return Err(Error::Interrupted);
             }

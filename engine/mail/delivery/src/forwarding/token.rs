@@ -116,7 +116,7 @@ fn decode(text: &str) -> Vec<(Forwarder, Fallback)> {
 /// Servers may change the case of an SRS address.
 fn hash(directory: &View, sender: &str, content: &str, digits: usize) -> String {
     let input = format!("{}\n{content}", sender.to_lowercase());
-    let hash = blake3::keyed_hash(&directory.data_key().derive("forward owners"), input.as_bytes());
+    let hash = blake3::keyed_hash(&directory.data_key().derive_lasting("forward owners"), input.as_bytes());
     format!("{:.digits$}", hash.to_hex().as_str())
 }
 

@@ -39,7 +39,7 @@ pub(super) struct Identity {
 
 /// The key is derived from the data key, so it is the same on all nodes and after a restore.
 fn vapid(jmap: &Jmap) -> Option<&Vapid> {
-    let derive = || Vapid::from_seed(jmap.mail.directory().data_key().derive("vapid"));
+    let derive = || Vapid::from_seed(jmap.mail.directory().data_key().derive_lasting("vapid"));
     jmap.pusher.identity.vapid.get_or_init(derive).as_ref()
 }
 

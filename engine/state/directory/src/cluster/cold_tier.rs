@@ -1,7 +1,7 @@
 //! The record of the cold tier: the cluster's prefix in the bucket, and the operator's requests.
 //!
-//! Invariant: two clusters never own the same prefix. A restored cluster forgets the record, a recovered
-//! one claims the prefix with a later time, and no image contains the record.
+//! Invariant: two clusters never own the same prefix. A restored cluster forgets the record or borrows the
+//! prefix, a recovered one claims it with a later time, and no image contains the record.
 
 use super::ClusterOptions;
 use crate::decide::Draft;
@@ -23,6 +23,9 @@ pub struct ColdTierRecord {
     #[n(3)] pub request: u64,
     /// The log time of the latest request to verify all packs, in milliseconds since the Unix epoch, or 0.
     #[n(4)] pub verify_ms: u64,
+    /// The time since which a restored cluster has read the packs of the one that was backed up, in
+    /// milliseconds since the Unix epoch. It changes nothing in the bucket until an operator takes it over.
+    #[n(5)] pub borrowed_ms: Option<u64>,
 }
 
 /// The argument of [`crate::Change::ColdTier`]. All other changes are refused before `Init`.
@@ -46,6 +49,8 @@ pub enum ColdTierChange {
     #[n(2)] Recall,
     /// Ends a recall, and requests a pass.
     #[n(3)] Resume,
+    /// Makes a borrowed prefix this cluster's own, and requests a pass.
+    #[n(4)] TakeOver,
 }
 
 impl ColdTierChange {
@@ -55,6 +60,7 @@ impl ColdTierChange {
             ColdTierChange::Run { .. } => "cold-tier.run",
             ColdTierChange::Recall => "cold-tier.recall",
             ColdTierChange::Resume => "cold-tier.resume",
+            ColdTierChange::TakeOver => "cold-tier.take-over",
         }
     }
 }
@@ -87,6 +93,18 @@ impl Directory {
         self.put(self.options_with(Some(ColdTierRecord { owner_ms, ..record })), rows)
     }
 
+    /// Lets a restored directory read the packs without owning them, and requests their verification. It
+    /// works outside any log.
+    ///
+    /// # Errors
+    /// If a row cannot be written.
+    pub fn borrow_cold_tier(&mut self, now_ms: u64, rows: &mut impl Rows) -> Result<(), Error> {
+        self.claim_cold_tier(now_ms, rows)?;
+        let Some(record) = self.cold_tier() else { return Ok(()) };
+        let record = ColdTierRecord { verify_ms: now_ms, borrowed_ms: Some(now_ms), ..record };
+        self.put(self.options_with(Some(record)), rows)
+    }
+
     fn options_with(&self, cold_tier: Option<ColdTierRecord>) -> Record {
         Record::Options(ClusterOptions { cold_tier, ..self.options.clone() })
     }
@@ -96,9 +114,14 @@ impl Draft<'_> {
     pub(crate) fn change_cold_tier(&mut self, change: ColdTierChange) -> Result<Reply, Refusal> {
         let mut record = match (change, self.directory.cold_tier()) {
             (ColdTierChange::Init { .. }, Some(_)) => return Ok(Reply::Done),
-            (ColdTierChange::Init { id, owner_ms }, None) => {
-                ColdTierRecord { id, owner_ms, is_recalled: false, request: 0, verify_ms: 0 }
-            }
+            (ColdTierChange::Init { id, owner_ms }, None) => ColdTierRecord {
+                id,
+                owner_ms,
+                is_recalled: false,
+                request: 0,
+                verify_ms: 0,
+                borrowed_ms: None,
+            },
             (_, None) => return Err(Refusal::NotAllowed),
             (ColdTierChange::Run { verify: false }, Some(old)) => old,
             (ColdTierChange::Run { verify: true }, Some(old)) => {
@@ -106,6 +129,7 @@ impl Draft<'_> {
             }
             (ColdTierChange::Recall, Some(old)) => ColdTierRecord { is_recalled: true, ..old },
             (ColdTierChange::Resume, Some(old)) => ColdTierRecord { is_recalled: false, ..old },
+            (ColdTierChange::TakeOver, Some(old)) => ColdTierRecord { borrowed_ms: None, ..old },
         };
         record.request = record.request.saturating_add(1);
         self.put(self.directory.options_with(Some(record)));

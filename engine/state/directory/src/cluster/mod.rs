@@ -5,15 +5,19 @@
 //! records, and holds every shard.
 
 pub(crate) mod cold_tier;
+pub(crate) mod data_key;
 pub(crate) mod decide;
 mod margins;
 pub(crate) mod placement;
+pub(crate) mod repository;
+pub(crate) mod restore;
+pub(crate) mod shard_groups;
 pub(crate) mod shared_settings;
 
 use crate::seal::Sealed;
 use crate::store::membership_tables;
 use crate::store::rows::table_range;
-use crate::store::tables::Directory;
+use crate::store::tables::{Directory, RecordName};
 pub use estafette_model::NodeState;
 use estafette_raft::NodeId;
 use estafette_record::format::FORMAT_FIRST;
@@ -154,6 +158,9 @@ pub(crate) struct ClusterOptions {
     #[n(3)] pub(crate) keep_deleted_ms: u64,
     #[cbor(n(4), default)] pub(crate) service_mail: crate::ServiceMail,
     #[n(5)] pub(crate) cold_tier: Option<crate::ColdTierRecord>,
+    #[n(6)] pub(crate) repository: Option<crate::KnownRepository>,
+    #[n(7)] pub(crate) restore: Option<crate::ClusterRestore>,
+    #[n(8)] pub(crate) data_key: Option<crate::KeyId>,
 }
 
 impl Default for ClusterOptions {
@@ -165,6 +172,9 @@ impl Default for ClusterOptions {
             keep_deleted_ms: KEEP_DEFAULT_MS,
             service_mail: crate::ServiceMail::default(),
             cold_tier: None,
+            repository: None,
+            restore: None,
+            data_key: None,
         }
     }
 }
@@ -189,8 +199,35 @@ impl Directory {
     ///
     /// # Errors
     /// If a row cannot be written.
-    pub fn dissolve_cluster(self, rows: &mut impl crate::Rows) -> Result<(), crate::Error> {
+    pub fn dissolve_cluster(mut self, rows: &mut impl crate::Rows) -> Result<(), crate::Error> {
+        self.reset_shard_groups(rows)?;
         membership_tables().try_for_each(|table| rows.delete_range(table_range(table)))?;
+        Ok(())
+    }
+
+    /// Removes all nodes but `kept`, outside any log. The placements still name them, which shows the shards
+    /// that have lost their quorum.
+    ///
+    /// # Errors
+    /// If a row cannot be written.
+    pub fn remove_lost_nodes(
+        &mut self,
+        kept: &[NodeId],
+        removed_ms: u64,
+        rows: &mut impl crate::Rows,
+    ) -> Result<(), crate::Error> {
+        // Without a record, the oldest of the remaining nodes would start the shard anew, and empty.
+        for (shard, replicas) in self.placements() {
+            if self.bootstrap_node(shard).is_some_and(|node| !kept.contains(&node)) {
+                self.put(Placement { shard, replicas, bootstrapped: true }.into(), rows)?;
+            }
+        }
+        let lost: Vec<ClusterNode> = self.nodes().filter(|node| !kept.contains(&node.id)).cloned().collect();
+        for ClusterNode { id, key_hash, .. } in lost {
+            self.remove(&RecordName::Node(id), rows)?;
+            self.remove(&RecordName::NodeNames(id), rows)?;
+            self.put(FormerNode { id, key_hash, removed_ms }.into(), rows)?;
+        }
         Ok(())
     }
 

@@ -22,7 +22,9 @@ impl Change {
             Change::Webhook(change) => change.is_bookkeeping(),
             Change::SharedSettings(change) => change.is_bookkeeping(),
             Change::PublishDns(change) => change.replaced.is_empty(),
-            Change::Claim(crate::ClaimChange::NoteMx { .. }) => true,
+            Change::Claim(crate::ClaimChange::NoteMx { .. })
+            | Change::DataKey(crate::DataKeyChange::Reseal(_))
+            | Change::Shard(_, crate::ShardChange::SetAvailable(_)) => true,
             _ => self.is_webmail_preference(),
         }
     }
@@ -112,6 +114,10 @@ impl Change {
             Change::Claim(change) => change.code(),
             Change::SharedSettings(change) => change.code(),
             Change::PublishDns(_) => "domain.dns.replace",
+            Change::Shard(_, change) => change.code(),
+            Change::RememberRepository(_) => "backup.adopt",
+            Change::Restore(change) => change.code(),
+            Change::DataKey(change) => change.code(),
         }
     }
 }

@@ -322,6 +322,10 @@ impl Directory {
         };
         draft.check_forward_outside(&command.change)?;
         let reply = draft.change(&command.change)?;
+        // The steps below would take a resealed secret for a new one.
+        if matches!(command.change, Change::DataKey(_)) {
+            return Ok((draft, reply));
+        }
         draft.track_roles(&command.change)?;
         draft.check_member_senders(command)?;
         draft.track_restrictions(command)?;
@@ -486,6 +490,10 @@ impl Draft<'_> {
             Change::ActivateFormat { format } => Ok(self.activate_format(*format)),
             Change::SetRebalancing(rebalancing) => self.set_rebalancing(rebalancing),
             Change::SharedSettings(change) => self.change_shared_settings(change),
+            Change::Shard(shard, change) => self.change_shard(*shard, change),
+            Change::RememberRepository(repository) => Ok(self.remember_repository(repository)),
+            Change::Restore(change) => self.change_restore(change),
+            Change::DataKey(change) => self.change_data_key(change),
             Change::PublishDns(change) => self.publish_dns(change),
             Change::ColdTier(change) => self.change_cold_tier(*change),
             Change::ChangeFilter { scope, change } => self.change_filter(*scope, change),

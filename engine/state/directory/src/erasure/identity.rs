@@ -3,7 +3,7 @@
 //! Every deletion and purge stores an [`Identity`] in the index of the audit log. It is not held in
 //! memory, and expires with the entries that show the same names.
 
-use super::ErasedNames;
+use super::{ErasedNames, Erasure};
 use crate::audit::{identity_key, period_of, scan_identities};
 use crate::decide::{Draft, Write};
 use crate::error::Error;
@@ -11,7 +11,7 @@ use crate::model::HostedDomain;
 use crate::store::encoding::decode;
 use crate::store::rows::{RowSource, Rows};
 use crate::store::table::Owner;
-use crate::store::tables::{Directory, RecordName};
+use crate::store::tables::{Directory, Record, RecordName};
 use estafette_record::{Decode, Encode, encode};
 use estafette_types::{CustomerId, DomainId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -80,6 +80,18 @@ impl Identities {
         Ok(())
     }
 
+    /// Reads the names of the subjects of `erasures` from the rows of an earlier directory. This blocks.
+    ///
+    /// # Errors
+    /// If the store fails or a row cannot be decoded.
+    pub fn recall(erasures: &[Erasure], rows: &dyn RowSource) -> Result<Vec<Identity>, Error> {
+        if erasures.is_empty() {
+            return Ok(Vec::new());
+        }
+        let earlier = Directory::load(rows)?;
+        erasures.iter().filter_map(|one| ErasedNames::recall(rows, &earlier, one).transpose()).collect()
+    }
+
     /// The last identity of each object that is purged.
     pub fn purged(self, directory: &Directory) -> Vec<Identity> {
         let last: BTreeMap<Owner, Identity> = self.0.into_iter().map(|(_, one)| (one.owner, one)).collect();
@@ -94,12 +106,7 @@ impl Directory {
     /// # Errors
     /// If the store fails or a row cannot be decoded.
     pub fn recall_erased_names(&self, rows: &dyn RowSource) -> Result<Vec<Identity>, Error> {
-        if self.unfinished_erasures().next().is_none() {
-            return Ok(Vec::new());
-        }
-        let earlier = Directory::load(rows)?;
-        let recalled = self.unfinished_erasures().map(|one| ErasedNames::recall(rows, &earlier, one));
-        recalled.filter_map(Result::transpose).collect()
+        Identities::recall(&Vec::from_iter(self.unfinished_erasures().cloned()), rows)
     }
 
     /// The identity of an object that exists, or whose deletion can be undone.
@@ -137,6 +144,18 @@ impl Directory {
 }
 
 impl Draft<'_> {
+    /// Restarts the erasures that rows from `state_ms` have missed, and gives them their names back.
+    pub(crate) fn restart_erasures(&mut self, state_ms: u64, recalled: &[Identity]) {
+        for erasure in self.directory.erasures_since(state_ms) {
+            self.put(Record::Erasure(erasure.subject, erasure));
+        }
+        // The next period has no row that this could overwrite.
+        let period = period_of(self.time_ms).saturating_add(1);
+        for identity in recalled {
+            self.audit.rows.push((identity_key(period, identity.owner), Some(encode(identity))));
+        }
+    }
+
     /// Stores the identities of the objects that the pending writes remove.
     pub(crate) fn keep_identities(&mut self) {
         let removed = self.writes.iter().filter_map(|write| match write {

@@ -140,14 +140,20 @@ impl Directory {
 
     /// The Raft groups, other than the control group, that have yet to clear their rows.
     pub fn uncleared_groups(&self, erasure: &Erasure) -> Vec<GroupId> {
-        let all = self.shards().iter().map(|shard| GroupId::shard(shard.0)).chain([GroupId::SHARED_STATE]);
+        let all = self.groups_of_shards().into_iter().chain([GroupId::SHARED_STATE]);
         all.filter(|group| erasure.cleared_ms.is_none() && !erasure.cleared_groups.contains(group)).collect()
     }
 
     /// The keys and values of the rows that restart the erasures which a backup from `backup_ms` lacks.
     /// A recovery writes them when it takes the queue and the logs of a shard from that backup.
     pub fn restarted_erasures(&self, backup_ms: u64) -> Vec<(Vec<u8>, Vec<u8>)> {
-        let later = self.erasures().filter(|one| one.cleared_ms.is_none_or(|time_ms| time_ms >= backup_ms));
+        let restarted = self.erasures_since(backup_ms).into_iter();
+        restarted.map(|one| Record::Erasure(one.subject, one).row()).collect()
+    }
+
+    /// The erasures that rows from `state_ms` have missed, each as it is when it starts again.
+    pub fn erasures_since(&self, state_ms: u64) -> Vec<Erasure> {
+        let later = self.erasures().filter(|one| one.cleared_ms.is_none_or(|time_ms| time_ms >= state_ms));
         let restarted = later.map(|one| Erasure {
             cleared_groups: BTreeSet::new(),
             cleared_ms: None,
@@ -155,7 +161,7 @@ impl Directory {
             finished_ms: None,
             ..one.clone()
         });
-        restarted.map(|one| Record::Erasure(one.subject, one).row()).collect()
+        restarted.collect()
     }
 
     /// The change that purges one more domain of a customer, subdomains first; `None` after the last.

@@ -509,7 +509,7 @@ impl Planner<'_> {
     fn shard(&self, former: Option<ShardId>, turn: usize) -> Option<ShardId> {
         let now = self.now.read();
         let mut open = now.shards().to_vec();
-        open.retain(|shard| !now.rebalancing().draining.contains(shard));
+        open.retain(|shard| now.takes_accounts(*shard));
         former.filter(|shard| open.contains(shard)).or_else(|| {
             open.sort_by_key(|shard| now.shard_load(*shard));
             open.get(turn % open.len().max(1)).copied().or_else(|| now.emptiest_shard())

@@ -40,6 +40,10 @@ impl Directory {
             | Change::ActivateFormat { .. }
             | Change::ColdTier(_)
             | Change::SharedSettings(_)
+            | Change::Shard(..)
+            | Change::RememberRepository(_)
+            | Change::Restore(_)
+            | Change::DataKey(_)
             | Change::SetRebalancing(_) => None,
             Change::CreateDomain(NewDomain { plan_source, .. }) => match plan_source {
                 PlanSource::Plan(_) | PlanSource::Customer(_) => None,

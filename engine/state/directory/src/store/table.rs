@@ -428,6 +428,14 @@ macro_rules! tables {
                 }
             }
 
+            /// Whether the stored record in the place of `record` has the encoded value `row`.
+            pub(crate) fn holds(&self, record: &Record, row: &[u8]) -> bool {
+                match record {
+                    $(Record::$One(_) => encode(&self.$one) == row,)*
+                    _ => self.is_stored(record, row),
+                }
+            }
+
             /// A record after its table's `review`, which may also create or drop it.
             pub(crate) fn reviewed(&self, name: RecordName, review: &mut Review<'_>) -> Option<Record> {
                 match name {$(RecordName::$Name(key) => {

@@ -17,6 +17,7 @@ use crate::account::user_rules::UserRules;
 use crate::authorship::Authors;
 use crate::authorship::servers::ServerAuthors;
 use crate::budget::CustomerBudgets;
+use crate::cluster::shard_groups::ShardGroup;
 use crate::cluster::shared_settings::{SettingsRevision, SettingsState, SharedSetting};
 use crate::cluster::{Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken, Placement, ShardMove};
 use crate::customer::Customer;
@@ -166,6 +167,7 @@ tables! {
     }
 
     tables {
+        16 ShardGroup(ShardId => ShardGroup) in shard_groups: BTreeMap<ShardId, ShardGroup> { ..Table::SERVER }
         17 SharedSetting(String => SharedSetting) in shared_settings: BTreeMap<String, SharedSetting> {
             ..Table::SERVER
         }

@@ -349,6 +349,36 @@ fn a_change_waits_for_its_format_and_a_format_never_falls() {
 }
 
 #[test]
+fn a_rebuild_replaces_the_group_and_its_shard_gets_no_accounts_meanwhile() {
+    use crate::{RebuildSource, ShardChange, ShardRebuild};
+    let mut bench = cluster(3);
+    bench.done(Change::ActivateFormat { format: crate::FORMAT_V0_2 });
+    bench.ask(Change::AddShards { total: 3 }).unwrap();
+    let shard = bench.directory.emptiest_shard().unwrap();
+    let first = bench.directory.shard_group(shard);
+    let rebuild = ShardRebuild { node: NodeId(2), source: RebuildSource::Survivor(0) };
+    let begin = Change::Shard(shard, ShardChange::BeginRebuild { generation: 1, rebuild });
+    let end =
+        Change::Shard(shard, ShardChange::EndRebuild { generation: 1, state_ms: 0, recalled: Vec::new() });
+    let conflict = Err(Refusal::ShardRebuilt { shard: shard.0 });
+
+    assert_eq!(bench.ask(end.clone()), conflict);
+    bench.done(begin.clone());
+    assert_eq!(bench.ask(begin), conflict);
+    bench.done(Change::Shard(shard, ShardChange::SetAvailable(true)));
+    assert_ne!(bench.directory.emptiest_shard(), Some(shard));
+    assert_eq!(bench.directory.placement(shard), [NodeId(2)]);
+    assert_eq!(bench.directory.former_shard_groups(shard), [first]);
+    assert_eq!(bench.directory.surviving_shard_group(shard), first);
+
+    bench.done(end);
+    let second = bench.reloaded().shard_group(shard);
+    assert!(second != first && second.to_string() == first.to_string());
+    assert_eq!(bench.directory.surviving_shard_group(shard), second);
+    assert_eq!(bench.directory.emptiest_shard(), Some(shard));
+}
+
+#[test]
 fn the_cold_tier_starts_once_and_counts_requests() {
     use crate::ColdTierChange::{Init, Recall, Resume, Run};
     let mut bench = Bench::new();
@@ -368,7 +398,8 @@ fn the_cold_tier_starts_once_and_counts_requests() {
         [(Recall, 3, true), (Run { verify: false }, 4, true), (Resume, 5, false)]
     {
         bench.done(Change::ColdTier(change));
-        let expected = crate::ColdTierRecord { id: 7, owner_ms: 50, is_recalled, request, verify_ms };
+        let expected =
+            crate::ColdTierRecord { id: 7, owner_ms: 50, is_recalled, request, verify_ms, borrowed_ms: None };
         assert_eq!(bench.reloaded().cold_tier(), Some(expected));
     }
 }

@@ -18,6 +18,7 @@ mod migration;
 mod openid;
 mod responses;
 mod roles;
+mod shard_groups;
 mod shared_settings;
 mod webhooks;
 
@@ -260,6 +261,9 @@ fn records_of_cluster() -> Vec<Record> {
             keep_deleted_ms: 70_000,
             service_mail: crate::ServiceMail::default(),
             cold_tier: None,
+            repository: None,
+            restore: None,
+            data_key: None,
         }),
         Record::Filter(FilterScope::Account(AccountId(258)), filter_policy()),
         Record::UserRules(AccountId(258), user_rules()),
@@ -415,6 +419,7 @@ fn all_records() -> Vec<Record> {
         budgets::records(),
         cut_offs::records(),
         shared_settings::records(),
+        shard_groups::records(),
     ]
     .concat()
 }
@@ -699,6 +704,7 @@ fn commands() {
         claims::changes(),
         budgets::changes(),
         shared_settings::changes(),
+        shard_groups::changes(),
     ]
     .concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();

@@ -105,6 +105,22 @@ operations! {
         served: Locally,
     }
 
+    /// Accepts the configured repository although it is empty or foreign, and lists it.
+    AdoptRepository() {
+        route: POST "/backups/adopt",
+        query: none,
+        request: none,
+        response: 200 json(BackupList),
+        subject: None,
+        who: Operator,
+        token: AllAreas,
+        open_to: [],
+        recent_sign_in: Always,
+        audit: Directory,
+        duration: Long,
+        served: Locally,
+    }
+
     /// Starts listing the folders and messages of an account in a backup.
     BrowseBackup() {
         route: POST "/backups/browse",
@@ -114,6 +130,54 @@ operations! {
         subject: None,
         who: Operator,
         token: Area(Mail),
+        open_to: [],
+        recent_sign_in: Always,
+        audit: Operates("backups"),
+        duration: Long,
+        served: Locally,
+    }
+
+    /// Returns the progress of the restore that is filling the cluster.
+    GetClusterRestore() {
+        route: GET "/backups/cluster-restore",
+        query: none,
+        request: none,
+        response: 200 json(ClusterRestore),
+        subject: None,
+        who: Operator,
+        token: AllAreas,
+        open_to: [],
+        recent_sign_in: Never,
+        audit: Nothing,
+        duration: Long,
+        served: Locally,
+    }
+
+    /// Changes the options of that restore.
+    AmendClusterRestore() {
+        route: PATCH "/backups/cluster-restore",
+        query: none,
+        request: json(RestoreAmendment),
+        response: 200 json(ClusterRestore),
+        subject: None,
+        who: Operator,
+        token: AllAreas,
+        open_to: [],
+        recent_sign_in: Always,
+        audit: Directory,
+        duration: Long,
+        served: Locally,
+    }
+
+    /// Starts restoring a sample of accounts, and comparing them with the live ones.
+    DrillBackup() {
+        route: POST "/backups/drill",
+        query: none,
+        request: json(BackupLocation),
+        response: 200 json(BackupJob),
+        subject: None,
+        who: Operator,
+        token: AllAreas,
         open_to: [],
         recent_sign_in: Always,
         audit: Operates("backups"),
@@ -177,6 +241,22 @@ operations! {
         route: POST "/backups/prune",
         query: none,
         request: json(BackupPrune),
+        response: 200 json(BackupJob),
+        subject: None,
+        who: Operator,
+        token: AllAreas,
+        open_to: [],
+        recent_sign_in: Always,
+        audit: Operates("backups"),
+        duration: Long,
+        served: Locally,
+    }
+
+    /// Starts encrypting all objects of a repository with its first key.
+    RekeyBackups() {
+        route: POST "/backups/rekey",
+        query: none,
+        request: json(BackupLocation),
         response: 200 json(BackupJob),
         subject: None,
         who: Operator,

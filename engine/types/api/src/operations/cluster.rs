@@ -70,6 +70,57 @@ operations! {
         served: Locally,
     }
 
+    /// Makes a new version of the data key on all nodes, and seals the secrets of the directory with it.
+    RotateDataKey() {
+        route: POST "/cluster/data-key/rotate",
+        query: none,
+        request: none,
+        response: 200 json(DataKeyRotation),
+        subject: None,
+        who: Operator,
+        token: AllAreas,
+        open_to: [],
+        recent_sign_in: Always,
+        audit: Directory,
+        duration: Long,
+        served: Locally,
+    }
+
+    /// Begins to rebuild a shard that has lost its quorum, or only says what that would lose.
+    RebuildShard() {
+        route: POST "/cluster/shard-rebuilds",
+        query: none,
+        request: json(NewShardRebuild),
+        response: 200 json(ShardRebuildPlan),
+        subject: None,
+        who: Operator,
+        token: AllAreas,
+        open_to: [],
+        recent_sign_in: Always,
+        audit: Directory,
+        duration: Long,
+        served: Locally,
+    }
+
+    /// Returns the state of the latest rebuild of a shard.
+    GetShardRebuild(
+        /// The number of the shard.
+        shard: u32,
+    ) {
+        route: GET "/cluster/shard-rebuilds/{shard}",
+        query: none,
+        request: none,
+        response: 200 json(ShardRebuildStatus),
+        subject: None,
+        who: Operator,
+        token: Area(Cluster),
+        open_to: [],
+        recent_sign_in: Never,
+        audit: Nothing,
+        duration: Long,
+        served: Locally,
+    }
+
     /// Returns the version, the disk and the recent load of every node.
     ShowClusterActivity() {
         route: GET "/cluster/activity",

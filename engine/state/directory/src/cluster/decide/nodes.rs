@@ -12,7 +12,7 @@ use estafette_raft::NodeId;
 use std::net::Ipv6Addr;
 
 /// The most nodes in a cluster.
-const NODES_MAX: usize = 1_000;
+pub(crate) const NODES_MAX: usize = 1_000;
 /// The most join tokens, including used and expired ones.
 const TOKENS_MAX: usize = 1_000;
 /// How long an expired token is kept, so that its node can retry and others get a precise error.

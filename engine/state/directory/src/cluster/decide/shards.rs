@@ -44,6 +44,7 @@ impl Draft<'_> {
     pub(crate) fn add_shards(&mut self, total: u32) -> Result<Reply, Refusal> {
         let total = total as usize;
         check_count(total)?;
+        self.directory.refuse_during_restore()?;
         let before = self.directory.shards();
         let mut loads = self.directory.active_loads();
         let mut last = self.counters.last_shard;
@@ -82,6 +83,10 @@ impl Draft<'_> {
         let before = self.directory.placement(shard);
         let mut seen = BTreeSet::new();
         for id in replicas {
+            // A recovery removes nodes that are still placed, and they are replaced one at a time.
+            if before.contains(id) && self.directory.former_node(*id).is_some() && seen.insert(*id) {
+                continue;
+            }
             let node = self.directory.need_node(*id)?;
             if !seen.insert(*id) {
                 return Err(Refusal::NodeTwice { node: id.0 });
@@ -122,6 +127,7 @@ impl Draft<'_> {
                 Err(Refusal::ShardMoveInProgress { shard: shard_move.to.0 })
             }
             None if from != to => {
+                self.directory.refuse_during_restore()?;
                 if self.directory.shard_moves.len() >= SHARD_MOVES_MAX {
                     return Err(Refusal::TooMany {
                         field: "migrations".to_owned(),

@@ -18,6 +18,7 @@ import {
 } from '@/ui';
 import { ArchiveRestore, Play, Scissors, ShieldCheck, Trash2 } from 'lucide-react';
 import { useEffect, useState } from 'react';
+import { ClusterRestore } from './ClusterRestore';
 import { Jobs, refreshMs, State, type Backup } from './jobs';
 import { RestoreDialog } from './RestoreDialog';
 
@@ -47,6 +48,9 @@ export default function Backups() {
         <Row>
           <State state={row.state} />
           {row.future && <Badge tone="warning">{t('backups-future')}</Badge>}
+          {row.missing_shards?.length ? (
+            <Badge tone="warning">{t('backups-missing-shards')}</Badge>
+          ) : null}
         </Row>
       ),
     },
@@ -113,6 +117,7 @@ export default function Backups() {
   );
   return (
     <Page title={t('backups-title')} help={t('backups-help')} actions={actions}>
+      <ClusterRestore />
       <Loaded query={query}>
         {(list) =>
           list.repository ? (
@@ -156,10 +161,31 @@ function Summary({ list }: { list: Schemas['BackupList'] }) {
       </Alert>
     );
   }
+  const adopt = async () =>
+    (await confirm({
+      title: t('backups-adopt'),
+      body: t('backups-adopt-body'),
+      action: t('backups-adopt'),
+      danger: true,
+    })) && call(api.POST('/backups/adopt'));
   return (
     <>
+      {list.unconfirmed && (
+        <Alert
+          tone="danger"
+          title={t('backups-unconfirmed')}
+          action={<Button onPress={adopt}>{t('backups-adopt')}</Button>}
+        >
+          <span lang="en">{list.unconfirmed}</span>
+        </Alert>
+      )}
       {Date.now() - (verified?.time_ms ?? 0) > TOO_OLD_MS && (
         <Alert tone="warning">{t('backups-too-old')}</Alert>
+      )}
+      {list.drill?.error && (
+        <Alert tone="danger" title={t('backups-drill-failed')}>
+          <span lang="en">{list.drill.error}</span>
+        </Alert>
       )}
       <Card>
         <Details
@@ -179,6 +205,10 @@ function Summary({ list }: { list: Schemas['BackupList'] }) {
             [
               t('backups-current'),
               <Time relative value={list.current_ms ? new Date(list.current_ms) : null} />,
+            ],
+            [
+              t('backups-drill'),
+              <Time relative value={list.drill && new Date(list.drill.time_ms)} />,
             ],
             [t('backups-next'), <Time value={list.next_ms ? new Date(list.next_ms) : null} />],
           ]}

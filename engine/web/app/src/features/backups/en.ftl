@@ -35,6 +35,8 @@ backups-kind-scheduled = Nightly backup
 backups-kind-verify = Verification
 backups-kind-prune = Deletion
 backups-kind-restore = Restore
+backups-kind-drill = Drill
+backups-kind-rekey = Change of the key
 backups-kind-export = Export of an image
 backups-kind-import = Import of an image
 backups-result-export = { $messages ->
@@ -57,6 +59,8 @@ backups-result-verify = { $messages ->
     [one] { $messages } message
    *[other] { $messages } messages
 }
+backups-result-drill = Messages compared: { $messages }
+backups-result-rekey = Objects encrypted again: { $rekeyed }
 backups-result-prune = Backups deleted: { $removed }; data deleted: { $size }
 backups-result-restore = Messages restored: { $messages }; already there: { $present }
 backups-dry-run = This was a dry run. Nothing was changed.
@@ -70,6 +74,17 @@ backups-state-unverified = Not verified
 backups-state-verified = Verified
 backups-state-damaged = Damaged
 backups-future = Dated in the future
+backups-missing-shards = Some shards are older
+backups-unconfirmed = No backups are taken, because the repository is empty or foreign
+backups-adopt = Use this repository
+backups-adopt-body = New backups go to this repository, and will replace those that it has. Another cluster that uses it stops writing to it.
+backups-drill = Last drill
+backups-drill-failed = The last drill could not restore its sample of accounts
+backups-restoring = This cluster is being restored from a backup
+backups-restoring-nodes = It waits for its nodes. { $joined } of { $wanted } have joined.
+backups-restoring-mailboxes = It writes the mailboxes. Shards that do not serve yet: { $shards }.
+backups-restoring-messages = Users can log in and open any message. Of { $total } copies of messages, { $arrived } have arrived.
+backups-restoring-damaged = The backup cannot supply some messages. Run estafette backup progress.
 backups-restore-from = Restore from { $time }
 backups-restore-help = A restore only adds what is missing. Nothing is deleted or replaced.
 backups-restore-selected = { $count ->

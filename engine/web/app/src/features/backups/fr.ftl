@@ -35,6 +35,8 @@ backups-kind-scheduled = Sauvegarde nocturne
 backups-kind-verify = Vérification
 backups-kind-prune = Suppression
 backups-kind-restore = Restauration
+backups-kind-drill = Exercice
+backups-kind-rekey = Changement de clé
 backups-kind-export = Export d’une image
 backups-kind-import = Import d’une image
 backups-result-export = { $messages ->
@@ -57,6 +59,8 @@ backups-result-verify = { $messages ->
     [one] { $messages } message
    *[other] { $messages } messages
 }
+backups-result-drill = Messages comparés : { $messages }
+backups-result-rekey = Objets chiffrés à nouveau : { $rekeyed }
 backups-result-prune = Sauvegardes supprimées : { $removed } ; données supprimées : { $size }
 backups-result-restore = Messages restaurés : { $messages } ; déjà présents : { $present }
 backups-dry-run = Il s’agissait d’une simulation. Rien n’a été modifié.
@@ -70,6 +74,17 @@ backups-state-unverified = Non vérifiée
 backups-state-verified = Vérifiée
 backups-state-damaged = Endommagée
 backups-future = Datée dans le futur
+backups-missing-shards = Certaines partitions sont plus anciennes
+backups-unconfirmed = Aucune sauvegarde n’est faite, car le dépôt est vide ou étranger
+backups-adopt = Utiliser ce dépôt
+backups-adopt-body = Les nouvelles sauvegardes iront dans ce dépôt, et remplaceront celles qu’il contient. Un autre cluster qui l’utilise cessera d’y écrire.
+backups-drill = Dernier exercice
+backups-drill-failed = Le dernier exercice n’a pas pu restaurer son échantillon de comptes
+backups-restoring = Ce cluster est en cours de restauration
+backups-restoring-nodes = Il attend ses nœuds. { $joined } sur { $wanted } l’ont rejoint.
+backups-restoring-mailboxes = Il écrit les boîtes aux lettres. Partitions pas encore en service : { $shards }.
+backups-restoring-messages = Les utilisateurs peuvent se connecter et ouvrir tout message. Sur { $total } copies de messages, { $arrived } sont arrivées.
+backups-restoring-damaged = La sauvegarde ne peut pas fournir certains messages. Lancez estafette backup progress.
 backups-restore-from = Restaurer depuis le { $time }
 backups-restore-help = Une restauration ne fait qu’ajouter ce qui manque. Rien n’est supprimé ni remplacé.
 backups-restore-selected = { $count ->

@@ -34,6 +34,7 @@ function Outcome({ job: { kind, state, error, result } }: { job: Job }) {
   const values = {
     messages: result.messages,
     present: result.present,
+    rekeyed: result.rekeyed ?? 0,
     removed: result.removed.length,
     size: f.size(kind === 'prune' ? result.deleted_bytes : result.written_bytes),
   };
