@@ -26,7 +26,7 @@ use crate::peers::forward::{self, ReadIndexBatcher};
 use crate::proposer::{Response, Waiting};
 use crate::snapshot;
 use crate::state::{Rows, StateMachine};
-use crate::types::{BoxedResult, Raft, Types};
+use crate::types::{BoxedResult, Raft, Types, Vote};
 use crate::{GroupId, NodeId, Proposal, References, TRANSFER_TIME_MAX, until_moving_deadline};
 
 /// A Raft group with a replica on this node. It is cheap to clone.
@@ -43,6 +43,13 @@ pub(crate) struct Inner {
     pub(crate) leader_state: Arc<LeaderState>,
     pub(crate) read_index: ReadIndexBatcher,
     pub(crate) limits: Limits,
+}
+
+impl Inner {
+    /// Returns the replica's vote, which may not be stored yet, or `None` if the group has stopped.
+    pub(crate) async fn current_vote(&self) -> Option<Vote> {
+        self.raft.with_raft_state(|state| *state.vote_ref()).await.ok()
+    }
 }
 
 /// The size limit and timeouts for callers of a group.

@@ -107,6 +107,10 @@ impl LeaderState {
         self.changed.subscribe()
     }
 
+    fn forget_leader(&self) {
+        self.set(None, self.members.load(Ordering::Acquire), self.term.load(Ordering::Acquire));
+    }
+
     fn set(&self, leader: Option<u64>, members: usize, term: u64) {
         let leader = leader.unwrap_or(NO_LEADER);
         let is_new_leader = self.leader.swap(leader, Ordering::AcqRel) != leader;
@@ -125,6 +129,9 @@ pub(crate) async fn track(raft: Raft, shared: Arc<Shared>, leader_state: Arc<Lea
     loop {
         let (leader, members, term) = {
             let now = metrics.borrow_watched();
+            if now.state == ServerState::Shutdown {
+                break;
+            }
             // A vote for itself from before a restart does not make this node the leader.
             let is_leader = now.state == ServerState::Leader;
             let leader = now.current_leader.filter(|leader| is_leader || *leader != now.id);
@@ -133,7 +140,8 @@ pub(crate) async fn track(raft: Raft, shared: Arc<Shared>, leader_state: Arc<Lea
         shared.has_peers.store(members > 1, Ordering::Relaxed);
         // A replica must not stand for election until it has regained the entries that it acknowledged.
         let is_behind = shared.abstains();
-        raft.runtime_config().elect(*is_candidate.borrow_and_update() && !is_behind);
+        let may_stand = *is_candidate.borrow_and_update() && !is_behind;
+        raft.runtime_config().elect(may_stand && members > 1);
         raft.runtime_config().tick(members > 1);
         leader_state.set(leader, members, term);
         let changed = tokio::select! {
@@ -143,11 +151,11 @@ pub(crate) async fn track(raft: Raft, shared: Arc<Shared>, leader_state: Arc<Lea
             () = tokio::time::sleep(CATCH_UP_POLL_INTERVAL), if is_behind => Ok(()),
         };
         if changed.is_err() {
-            // A stopped group without peers keeps its state, so that it remains readable.
-            if !leader_state.is_alone() {
-                leader_state.set(None, members, term);
-            }
-            return;
+            break;
         }
+    }
+    // A stopped group without peers keeps its state, so that it remains readable.
+    if !leader_state.is_alone() {
+        leader_state.forget_leader();
     }
 }

@@ -5,7 +5,6 @@
 //! append does not wait for its fsync: the entry is readable from the [`LogCache`] immediately, and
 //! the committer thread calls openraft back. After a failed commit, the store rejects all writes.
 
-use std::convert::Infallible;
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, Range, RangeBounds};
@@ -63,6 +62,8 @@ pub(crate) struct Shared {
     pub(crate) snapshot_lock: Mutex<()>,
     /// Set when this node leaves the group, after which nothing more is applied.
     pub(crate) left: watch::Sender<bool>,
+    /// Set when this replica shuts down, which ends its requests to peers.
+    pub(crate) stopping: watch::Sender<bool>,
     /// Whether the group has other members, which need blobs along with the entries.
     pub(crate) has_peers: AtomicBool,
     pub(crate) fence: Fence,
@@ -113,11 +114,11 @@ impl Compaction {
 /// one is dropped.
 #[derive(Clone)]
 pub(crate) struct Alive {
-    _sender: mpsc::Sender<Infallible>,
+    _sender: mpsc::Sender<!>,
 }
 
 impl Alive {
-    pub(crate) fn new() -> (Self, mpsc::Receiver<Infallible>) {
+    pub(crate) fn new() -> (Self, mpsc::Receiver<!>) {
         let (sender, gone) = mpsc::channel(1);
         (Self { _sender: sender }, gone)
     }
@@ -213,6 +214,7 @@ impl Shared {
             row_cache_bytes: settings.row_cache_bytes,
             snapshot_lock: Mutex::default(),
             left: watch::Sender::new(false),
+            stopping: watch::Sender::new(false),
             has_peers: AtomicBool::new(false),
             time_ms: AtomicU64::new(0),
             led_at: Mutex::default(),

@@ -1,7 +1,6 @@
 //! The Raft groups of one node: startup checks, opening and leaving groups, and shutdown.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -61,7 +60,7 @@ struct Running {
     group: Group,
     tasks: Vec<JoinHandle<()>>,
     /// Closes when all of openraft's tasks have released the group.
-    gone: mpsc::Receiver<Infallible>,
+    gone: mpsc::Receiver<!>,
 }
 
 /// How long a group may take to stop.
@@ -532,6 +531,7 @@ fn stop(mut running: Running) -> BoxFuture<'static, ()> {
             // The task was either cancelled or had already ended.
             let _ = task.await;
         }
+        running.group.0.shared.stopping.send_replace(true);
         let stopped = running.group.0.raft.shutdown().await.is_ok();
         let gone = tokio::time::timeout(STOP_TIMEOUT, running.gone.recv()).await.is_ok();
         if !(stopped && gone) {
@@ -561,11 +561,13 @@ fn config(group: GroupId, settings: &Settings) -> Config {
         // takes about two seconds.
         election_timeout_min: heartbeat.saturating_mul(6) / 5,
         election_timeout_max: lease_ms(settings),
-        // A sole member needs no timer. `leader_state::track` enables ticks when there are more
+        // A sole member needs no timers. `leader_state::track` enables them when there are more
         // members.
         enable_tick: false,
+        enable_elect: false,
         enable_pre_vote: Some(true),
-        // A restarted leader does not know the commit index, so it must win an election first.
+        // A restarted leader may have lost entries, so it must not stand for election before `track`
+        // allows it.
         enable_leader_restore: Some(false),
         // This crate triggers compaction itself, because openraft does not count bytes.
         snapshot_policy: SnapshotPolicy::Never,

@@ -1,9 +1,9 @@
-//! openraft's Tokio runtime, with the timer ticks of all groups aligned to save wake-ups.
+//! openraft's Tokio runtime, with the timers of all groups aligned to save wake-ups.
 //!
-//! openraft ticks each group ten times per second, at evenly spread times. With hundreds of groups,
-//! these wake-ups and the separate heartbeat packets are most of the idle cost. Here a group ticks
-//! twice per heartbeat interval, at the same instants as all others, so their heartbeats are also sent
-//! together. The other periodic timers of a node count from the same [origin](tick_origin).
+//! Each group has a timer for its next heartbeat or election. With hundreds of groups, these wake-ups
+//! and the separate heartbeat packets are most of the idle cost. Here the timers fire only at ticks,
+//! which come twice per heartbeat interval and are the same for all groups, so their heartbeats are
+//! also sent together. The other periodic timers of a node count from the same [origin](tick_origin).
 //!
 //! A timer fires at most a few microseconds early, and at most half a heartbeat interval late. Very
 //! short timers are not delayed.
@@ -19,11 +19,11 @@ use tokio::time::Instant;
 #[allow(deprecated)] // The same type as in `openraft-rt-tokio`, without one more dependency.
 type Tokio = openraft::impls::TokioRuntime;
 
-/// The ticks of one group per heartbeat interval.
+/// The ticks per heartbeat interval.
 const TICKS_PER_HEARTBEAT: u32 = 2;
 /// Timers up to this length are not aligned.
 const NEAR: Duration = Duration::from_millis(1);
-/// Timers up to this length fire immediately, because Tokio would round them up to a millisecond.
+/// Sleeps up to this length end immediately, because Tokio would round them up to a millisecond.
 /// openraft sleeps for a microsecond between closely spaced flush notifications.
 const IMMEDIATE: Duration = Duration::from_micros(50);
 /// A deadline this far in the past has certainly expired for Tokio's timer, which is coarse and may
@@ -51,7 +51,7 @@ pub fn tick_origin() -> Instant {
     FIRST.get().copied().unwrap_or_else(Instant::now)
 }
 
-/// Tokio's runtime with an aligned `sleep_until`.
+/// Tokio's runtime with an aligned `timeout_at`.
 #[derive(Debug)]
 pub(crate) struct Runtime(Tokio);
 
@@ -61,18 +61,20 @@ fn aligned_tick(period: Duration, first: Instant, due: Instant) -> Option<Instan
     Some(first + period.checked_mul(u32::try_from(periods).ok()?)?)
 }
 
-/// Returns when a timer fires that is due in `ahead`, or `None` if it keeps its deadline.
-fn adjusted(first: Option<Instant>, now: Instant, ahead: Duration) -> Option<Instant> {
-    // A simulation has no aligned ticks. Its timers must not fire early either, because its clock
-    // advances only while all tasks wait.
-    let first = first?;
-    if ahead <= IMMEDIATE {
-        now.checked_sub(PAST)
-    } else if ahead <= NEAR {
-        None
-    } else {
-        aligned_tick(Duration::from_millis(PERIOD_MS.load(Ordering::Relaxed)), first, now + ahead)
+/// Converts openraft's type of instant. A past instant becomes the present one.
+fn tokio_instant(instant: TokioInstant) -> Instant {
+    let ahead = instant.saturating_duration_since(TokioInstant::now());
+    Instant::now() + ahead
+}
+
+/// Returns the tick at which a timer for `deadline` fires, or `None` if it keeps its deadline.
+fn tick_for(deadline: Instant) -> Option<Instant> {
+    // A simulation has no ticks.
+    let first = FIRST.get()?;
+    if deadline <= Instant::now() + NEAR {
+        return None;
     }
+    aligned_tick(Duration::from_millis(PERIOD_MS.load(Ordering::Relaxed)), *first, deadline)
 }
 
 impl AsyncRuntime for Runtime {
@@ -100,14 +102,13 @@ impl AsyncRuntime for Runtime {
         Tokio::sleep(duration)
     }
 
-    /// Aligns the deadline. In openraft, only a group's tick task sleeps until a time well ahead.
     fn sleep_until(deadline: TokioInstant) -> Self::Sleep {
-        let here = TokioInstant::now();
         let now = Instant::now();
-        let ahead = if deadline > here { deadline - here } else { Duration::ZERO };
-        match adjusted(FIRST.get().copied(), now, ahead) {
-            Some(at) => tokio::time::sleep_until(at),
-            None => Tokio::sleep_until(deadline),
+        // A simulated timer must not fire early, because its clock advances only while all tasks wait.
+        let is_immediate = FIRST.get().is_some() && tokio_instant(deadline) <= now + IMMEDIATE;
+        match now.checked_sub(PAST) {
+            Some(past) if is_immediate => tokio::time::sleep_until(past),
+            _ => Tokio::sleep_until(deadline),
         }
     }
 
@@ -118,11 +119,16 @@ impl AsyncRuntime for Runtime {
         Tokio::timeout(duration, future)
     }
 
+    /// Aligns the deadline. openraft waits this way for the next heartbeat or election, and for the
+    /// time limits of reads and leadership transfers.
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(
         deadline: TokioInstant,
         future: F,
     ) -> Self::Timeout<R, F> {
-        Tokio::timeout_at(deadline, future)
+        match tick_for(tokio_instant(deadline)) {
+            Some(tick) => tokio::time::timeout_at(tick, future),
+            None => Tokio::timeout_at(deadline, future),
+        }
     }
 
     fn is_panic(join_error: &Self::JoinError) -> bool {
@@ -161,13 +167,6 @@ mod tests {
         assert_eq!(aligned_tick(period, first, at(years)), None);
     }
 
-    #[test]
-    fn a_simulated_timer_keeps_its_deadline() {
-        for ahead in [IMMEDIATE, NEAR, PAST] {
-            assert_eq!(adjusted(None, Instant::now(), ahead), None);
-        }
-    }
-
     #[tokio::test]
     async fn a_microsecond_timer_fires_immediately() {
         align_ticks(100);
@@ -182,16 +181,10 @@ mod tests {
         let period = Duration::from_millis(PERIOD_MS.load(Ordering::Relaxed));
         let begun = Instant::now();
         for _ in 0..5 {
-            Runtime::sleep_until(TokioInstant::now() + Duration::from_millis(5)).await;
+            let due = TokioInstant::now() + Duration::from_millis(5);
+            Runtime::timeout_at(due, std::future::pending::<()>()).await.unwrap_err();
         }
         assert!(begun.elapsed() >= period * 4);
-        for _ in 0..5 {
-            let near = Runtime::sleep_until(TokioInstant::now() + Duration::from_millis(1));
-            assert!(
-                near.deadline() <= Instant::now() + Duration::from_millis(1),
-                "a short timer is not delayed"
-            );
-            near.await;
-        }
+        assert_eq!(tick_for(Instant::now() + NEAR), None, "a short timer is not delayed");
     }
 }

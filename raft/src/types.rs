@@ -18,11 +18,11 @@ use crate::{NewBlob, NodeId};
 pub(crate) type Leader = openraft::impls::leader_id_adv::LeaderId<u64, u64>;
 pub(crate) type LogId = openraft::LogId<Leader>;
 pub(crate) type Vote = openraft::Vote<Leader>;
-pub(crate) type Payload = openraft::EntryPayload<EntryData, u64, ()>;
+pub(crate) type Payload = openraft::EntryPayload<EntryData, Membership>;
 pub(crate) type Entry = openraft::Entry<Leader, Payload>;
 pub(crate) type Membership = openraft::Membership<u64, ()>;
-pub(crate) type StoredMembership = openraft::StoredMembership<Leader, u64, ()>;
-pub(crate) type SnapshotMeta = openraft::SnapshotMeta<Leader, u64, ()>;
+pub(crate) type StoredMembership = openraft::StoredMembership<Leader, Membership>;
+pub(crate) type SnapshotMeta = openraft::SnapshotMeta<Leader, Membership>;
 pub(crate) type Raft = openraft::Raft<Types, StateMachine>;
 
 /// A boxed future, which is compiled once in this crate. An `async fn` would be compiled again,
@@ -44,6 +44,8 @@ impl RaftTypeConfig for Types {
     type Term = u64;
     type LeaderId = Leader;
     type Vote = Vote;
+    type Membership = Membership;
+    type MembershipEdit = openraft::ChangeMembers<u64, ()>;
     type Payload = Payload;
     type Entry = Entry;
     type AsyncRuntime = crate::runtime::Runtime;

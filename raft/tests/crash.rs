@@ -34,7 +34,7 @@ fn child() {
             .map(|caller| {
                 let group = group.clone();
                 tokio::spawn(async move {
-                    for round in 0.. {
+                    for round in 0..u64::MAX {
                         let id = first + round * CALLERS + caller;
                         let blob = format!("body of {id}");
                         group.propose(with_blob(id, blob.as_bytes())).await.unwrap();

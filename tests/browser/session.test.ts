@@ -112,7 +112,11 @@ test('an owner gives a JMAP token to another site, which cannot use the cookie',
   await once(elsewhere.listen(0, '127.0.0.1'), 'listening');
   const other = await page.context().newPage();
   await other.goto(`http://127.0.0.1:${(elsewhere.address() as AddressInfo).port}/`);
-  const ask = (path: string, options: RequestInit) =>
+  type Options = Pick<RequestInit, 'method' | 'credentials'> & {
+    headers?: Record<string, string>;
+    body?: string;
+  };
+  const ask = (path: string, options: Options) =>
     other.evaluate(
       ([url, init]) =>
         fetch(url, init).then(

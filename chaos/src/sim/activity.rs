@@ -126,8 +126,8 @@ impl Recorder for Observer {
 
     fn register_counter(&self, key: &Key, _: &metrics::Metadata<'_>) -> Counter {
         match key.name() {
-            "estafette_storage_blobs_fetched_total" => Counter::from_arc(Arc::clone(&self.repaired_blobs)),
-            "estafette_raft_snapshots_sent_total" => Counter::from_arc(Arc::clone(&self.snapshots)),
+            "estafette_storage_blobs_fetched_total" => Counter::from(Arc::clone(&self.repaired_blobs)),
+            "estafette_raft_snapshots_sent_total" => Counter::from(Arc::clone(&self.snapshots)),
             _ => Counter::noop(),
         }
     }

@@ -67,6 +67,10 @@ const FRAME_HEADERS: [(&str, &str); 3] = [
     ("referrer-policy", "no-referrer"),
 ];
 
+// A debug build reads the pages from the source tree, and does not embed them.
+#[cfg(debug_assertions)]
+use rust_embed as _;
+
 type Content = Cow<'static, [u8]>;
 
 /// Reads a file of the bundle.

@@ -80,7 +80,7 @@ impl PrincipalSearch {
         let name = fold(name);
         let addresses = addresses.iter().map(|address| fold(address)).collect::<Vec<_>>();
         let is_found = |term: &Term| {
-            let values = Some(&name).filter(|_| term.in_name).into_iter();
+            let values = term.in_name.then_some(&name).into_iter();
             values
                 .chain(addresses.iter().filter(|_| term.in_address))
                 .any(|value| (term.compare)(value, &term.text))

@@ -1,12 +1,10 @@
-//! Reads a message in pieces: keeps its header, and hashes its body (RFC 6376 §3.4.4, §3.7).
+//! Reads a message in pieces: keeps its header, and hashes its body (RFC 6376 §3.7).
 //!
 //! The result does not depend on how the message is cut into pieces. Lines must end with CRLF,
 //! except that the last may have no ending.
 
 use crate::Error;
-use mail_auth::dkim::Canonicalization;
-use mail_auth::dkim::canonicalize::BodyHasher;
-use ring::digest::{Context, SHA256};
+use crate::body::BodyHasher;
 
 /// The largest header that can be signed, in bytes.
 pub const HEADER_MAX_BYTES: usize = 4 * 1024 * 1024;
@@ -16,10 +14,7 @@ pub struct Digester {
     /// A CRLF, so that an empty header ends like any other, and then the header so far.
     header: Vec<u8>,
     in_body: bool,
-    hasher: BodyHasher<Context>,
-    /// White space that is withheld until text follows: a number of line endings, and whether
-    /// spaces came after the last. mail-auth would hash trailing lines of spaces as empty lines.
-    withheld: (u64, bool),
+    hasher: BodyHasher,
 }
 
 /// What is needed to sign a message with any number of keys.
@@ -31,8 +26,7 @@ pub struct Digest {
 
 impl Default for Digester {
     fn default() -> Digester {
-        let hasher = BodyHasher::new(Context::new(&SHA256), Canonicalization::Relaxed, 0);
-        Digester { header: b"\r\n".to_vec(), in_body: false, hasher, withheld: (0, false) }
+        Digester { header: b"\r\n".to_vec(), in_body: false, hasher: BodyHasher::new() }
     }
 }
 
@@ -40,23 +34,7 @@ impl Digester {
     /// Reads the next piece of the message.
     pub fn update(&mut self, piece: &[u8]) {
         let body = if self.in_body { piece } else { self.take_header(piece) };
-        let text_end = body.iter().rposition(|byte| !b" \t\r\n".contains(byte)).map_or(0, |last| last + 1);
-        let (text, blank) = body.split_at(text_end);
-        if !text.is_empty() {
-            let (lines, has_space) = std::mem::take(&mut self.withheld);
-            (0..lines).for_each(|_| self.hasher.write(b"\r\n"));
-            if has_space {
-                self.hasher.write(b" ");
-            }
-            self.hasher.write(text);
-        }
-        for byte in blank {
-            match byte {
-                b'\n' => self.withheld = (self.withheld.0 + 1, false),
-                b'\r' => {}
-                _ => self.withheld.1 = true,
-            }
-        }
+        self.hasher.update(body);
     }
 
     /// Adds the part of `piece` that belongs to the header, and returns the rest.
@@ -85,7 +63,7 @@ impl Digester {
             return Err(Error::HeaderTooLarge);
         }
         self.header.drain(..2);
-        Ok(Digest { header: self.header, body_hash: self.hasher.finish().0.finish().as_ref().to_vec() })
+        Ok(Digest { header: self.header, body_hash: self.hasher.finish() })
     }
 }
 

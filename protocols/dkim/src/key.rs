@@ -1,16 +1,27 @@
 //! Private keys: generation, import and the public half.
 
 use crate::Error;
-use mail_auth::common::crypto::{CryptoError, Ed25519Key, RsaKey, Sha256, SigningKey};
-use mail_auth::dkim::generate::DkimKeyPair;
+use aws_lc_rs::digest::{SHA256, digest};
+use aws_lc_rs::encoding::AsDer as _;
+use aws_lc_rs::error::{KeyRejected, Unspecified};
+use aws_lc_rs::rand::SystemRandom;
+use aws_lc_rs::rsa::KeySize;
+use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _, RSA_PKCS1_SHA256, RsaKeyPair};
 use rustls_pki_types::PrivateKeyDer;
 use rustls_pki_types::pem::{self, PemObject};
 use std::fmt;
+use yasna::models::ObjectIdentifier;
 
 /// The size of a new RSA key (RFC 8301 §3.2). Larger ones strain the DNS and gain little.
-const RSA_BITS: usize = 2048;
+const RSA_SIZE: KeySize = KeySize::Rsa2048;
+/// The sizes of the primes of a usable RSA key. A node of version 0.1.0 cannot sign with others.
+const RSA_PRIME_BITS: [usize; 3] = [1024, 1536, 2048];
+/// The least public exponent of an RSA key (FIPS 186-5 §5.4).
+const RSA_EXPONENT_MIN: u64 = 65_537;
 /// The object identifier `rsaEncryption` (RFC 3279 §2.3.1).
 const RSA_ENCRYPTION: [u64; 7] = [1, 2, 840, 113_549, 1, 1, 1];
+/// The object identifier `id-Ed25519` (RFC 8410 §3).
+const ED25519: [u64; 4] = [1, 3, 101, 112];
 
 /// The type of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,8 +49,8 @@ pub struct PrivateKey {
 }
 
 enum Pair {
-    Rsa(RsaKey<Sha256>),
-    Ed25519(Ed25519Key),
+    Rsa(RsaKeyPair),
+    Ed25519(Ed25519KeyPair),
 }
 
 impl PrivateKey {
@@ -48,11 +59,16 @@ impl PrivateKey {
     /// # Errors
     /// [`Error::Library`].
     pub fn generate(algorithm: Algorithm) -> Result<PrivateKey, Error> {
-        let pair = match algorithm {
-            Algorithm::Rsa => DkimKeyPair::generate_rsa(RSA_BITS),
-            Algorithm::Ed25519 => DkimKeyPair::generate_ed25519(),
-        };
-        PrivateKey::from_der(pair.map_err(|error| Error::Library(error.to_string()))?.private_key())
+        match algorithm {
+            Algorithm::Rsa => {
+                let pair = RsaKeyPair::generate(RSA_SIZE).map_err(failure)?;
+                PrivateKey::from_der(pair.as_der().map_err(failure)?.as_ref())
+            }
+            Algorithm::Ed25519 => {
+                let pair = Ed25519KeyPair::generate().map_err(failure)?;
+                PrivateKey::from_der(pair.to_pkcs8().map_err(failure)?.as_ref())
+            }
+        }
     }
 
     /// Reads the first private key of a PEM file, in PKCS#1 or PKCS#8.
@@ -75,14 +91,17 @@ impl PrivateKey {
     /// # Errors
     /// The reason why the key cannot sign.
     pub fn from_der(der: &[u8]) -> Result<PrivateKey, Error> {
-        let parsed = PrivateKeyDer::try_from(der).map_err(|_| Error::Damaged)?;
-        if matches!(parsed, PrivateKeyDer::Sec1(_)) {
-            return Err(Error::Algorithm);
-        }
-        // OpenSSL writes Ed25519 keys without the public half, which the checked form demands.
-        let pair = match Ed25519Key::from_pkcs8_maybe_unchecked_der(der) {
-            Ok(key) => Pair::Ed25519(key),
-            Err(_) => Pair::Rsa(RsaKey::from_key_der(parsed).map_err(|error| rejection(&error))?),
+        let pair = match PrivateKeyDer::try_from(der).map_err(|_| Error::Damaged)? {
+            PrivateKeyDer::Pkcs1(_) => checked_rsa(RsaKeyPair::from_der(der))?,
+            PrivateKeyDer::Pkcs8(_) => match pkcs8_algorithm(der)?.components().as_slice() {
+                name if name == RSA_ENCRYPTION => checked_rsa(RsaKeyPair::from_pkcs8(der))?,
+                // OpenSSL writes Ed25519 keys without the public half.
+                name if name == ED25519 => {
+                    Pair::Ed25519(Ed25519KeyPair::from_pkcs8_maybe_unchecked(der).map_err(rejection)?)
+                }
+                _ => return Err(Error::Algorithm),
+            },
+            _ => return Err(Error::Algorithm),
         };
         Ok(PrivateKey { der: der.to_vec(), pair })
     }
@@ -104,27 +123,34 @@ impl PrivateKey {
     /// and Mail::DKIM cannot read a bare PKCS#1 key.
     pub fn public_key(&self) -> Vec<u8> {
         let bare = match &self.pair {
-            Pair::Rsa(key) => key.public_key(),
-            Pair::Ed25519(key) => return key.public_key(),
+            Pair::Rsa(key) => key.public_key().as_ref(),
+            Pair::Ed25519(key) => return key.public_key().as_ref().to_vec(),
         };
         yasna::construct_der(|writer| {
             writer.write_sequence(|info| {
                 info.next().write_sequence(|algorithm| {
-                    algorithm.next().write_oid(&yasna::models::ObjectIdentifier::from_slice(&RSA_ENCRYPTION));
+                    algorithm.next().write_oid(&ObjectIdentifier::from_slice(&RSA_ENCRYPTION));
                     algorithm.next().write_null();
                 });
-                info.next().write_bitvec_bytes(&bare, bare.len() * 8);
+                info.next().write_bitvec_bytes(bare, bare.len() * 8);
             });
         })
     }
 
     /// Signs the SHA-256 hash of `data`.
     pub(crate) fn sign(&self, data: &[u8]) -> Result<Vec<u8>, Error> {
-        let signature = match &self.pair {
-            Pair::Rsa(key) => key.sign(data),
-            Pair::Ed25519(key) => key.sign(data),
-        };
-        signature.map_err(|error| Error::Library(error.to_string()))
+        match &self.pair {
+            Pair::Rsa(key) => {
+                let mut signature = vec![0; key.public_modulus_len()];
+                key.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), data, &mut signature).map_err(failure)?;
+                Ok(signature)
+            }
+            // Ed25519 takes the hash as its message (RFC 8463 §3).
+            Pair::Ed25519(key) => {
+                let signature = key.try_sign(digest(&SHA256, data).as_ref()).map_err(failure)?;
+                Ok(signature.as_ref().to_vec())
+            }
+        }
     }
 }
 
@@ -134,13 +160,48 @@ impl fmt::Debug for PrivateKey {
     }
 }
 
-/// Translates the reason that ring gives, which is available only as text.
-fn rejection(error: &mail_auth::Error) -> Error {
-    let mail_auth::Error::Crypto(CryptoError::Library(reason)) = error else { return Error::Damaged };
-    match reason.as_str() {
+/// Returns the algorithm that a key in PKCS#8 names (RFC 5958 §2).
+fn pkcs8_algorithm(der: &[u8]) -> Result<ObjectIdentifier, Error> {
+    let name = yasna::parse_der(der, |reader| {
+        reader.read_sequence(|key| {
+            let _version = key.next().read_u8()?;
+            let name = key.next().read_sequence(|algorithm| {
+                let name = algorithm.next().read_oid()?;
+                let _parameters = algorithm.read_optional(|parameters| parameters.read_der())?;
+                Ok(name)
+            })?;
+            while key.read_optional(|field| field.read_der())?.is_some() {}
+            Ok(name)
+        })
+    });
+    name.map_err(|_| Error::Damaged)
+}
+
+/// Checks the exponent and the size of an RSA key, of which aws-lc-rs accepts more than we do.
+fn checked_rsa(parsed: Result<RsaKeyPair, KeyRejected>) -> Result<Pair, Error> {
+    let pair = parsed.map_err(rejection)?;
+    let exponent = pair.public_key().exponent().big_endian_without_leading_zero();
+    let exponent = exponent.iter().fold(0_u64, |value, byte| value.saturating_mul(256) | u64::from(*byte));
+    if exponent < RSA_EXPONENT_MIN {
+        return Err(Error::Weak);
+    }
+    let unused_bits = pair.public_key().modulus().first_byte().leading_zeros() as usize;
+    let modulus_bits = pair.public_modulus_len() * 8 - unused_bits;
+    if !RSA_PRIME_BITS.contains(&modulus_bits.div_ceil(2)) {
+        return Err(Error::Size);
+    }
+    Ok(Pair::Rsa(pair))
+}
+
+/// Translates the reason that aws-lc-rs gives, which is available only as text.
+fn rejection(error: KeyRejected) -> Error {
+    match error.description_() {
         "TooSmall" => Error::Weak,
-        "TooLarge" | "PrivateModulusLenNotMultipleOf512Bits" => Error::Size,
-        "WrongAlgorithm" => Error::Algorithm,
+        "TooLarge" => Error::Size,
         _ => Error::Damaged,
     }
+}
+
+fn failure(error: Unspecified) -> Error {
+    Error::Library(error.to_string())
 }

@@ -5,9 +5,8 @@
 //! - The fields that a reader sees are oversigned, so that adding one breaks the signature.
 //! - Only the header of a message is held in memory.
 //!
-//! mail-auth supplies the keys and the body canonicalization. The signature field is written here,
-//! because mail-auth reads the clock, hashes the body once per key, and sometimes folds the field in
-//! a way that dkimpy rejects. The crate does no I/O and verifies no signatures.
+//! aws-lc-rs supplies the cryptography. mail-auth's signer is not used, because it reads the clock,
+//! and hashes a streamed body once per key. The crate does no I/O and verifies no signatures.
 //!
 //! ```
 //! use estafette_dkim::{Algorithm, Digester, PrivateKey};
@@ -21,6 +20,7 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod body;
 mod digest;
 mod key;
 mod record;
@@ -50,7 +50,7 @@ pub enum Error {
         "the RSA key has fewer than 2048 bits, or a public exponent below 65537; rotate to a new key instead"
     )]
     Weak,
-    /// The RSA key has a size that ring does not sign with.
+    /// The RSA key has none of the usual sizes.
     #[error("an RSA key must have 2048, 3072 or 4096 bits; rotate to a new key instead")]
     Size,
     /// The key cannot be decoded.

@@ -109,7 +109,7 @@ impl Digest {
 /// Appends a field in relaxed form, without a line ending (RFC 6376 §3.4.2). Unlike in mail-auth,
 /// a form feed is not white space.
 fn relaxed(name: &str, value: &[u8], out: &mut Vec<u8>) {
-    out.extend(name.bytes().map(|byte| byte.to_ascii_lowercase()).chain([b':']));
+    out.extend(name.bytes().map(|byte| byte.to_ascii_lowercase()).chain(*b":"));
     let words = value.split(|byte| b" \t\r\n".contains(byte)).filter(|word| !word.is_empty());
     for (index, word) in words.enumerate() {
         if index > 0 {

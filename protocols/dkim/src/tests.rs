@@ -34,7 +34,7 @@ proptest! {
         piece_bytes in 1..40usize,
     ) {
         let digest = digest(format!("{header}\r\n{body}").as_bytes(), piece_bytes);
-        let expected = ring::digest::digest(&ring::digest::SHA256, relaxed_body(&body).as_bytes());
+        let expected = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, relaxed_body(&body).as_bytes());
         prop_assert_eq!(digest.body_hash(), expected.as_ref());
         let header = format!("{header}\r\n");
         prop_assert_eq!(digest.header(), header.as_bytes());
@@ -69,9 +69,10 @@ fn an_endless_header_is_not_kept() {
 
 #[test]
 fn keys_survive_pem_and_rsa_is_published_as_subject_public_key_info() {
-    for (algorithm, label, start) in [
-        (Algorithm::Rsa, "RSA PRIVATE KEY", "v=DKIM1; k=rsa; p=MIIBIjANBgkqhkiG9w0BAQEFAAOCAQ8AMIIBCgKCAQEA"),
-        (Algorithm::Ed25519, "PRIVATE KEY", "v=DKIM1; k=ed25519; p="),
+    let label = "PRIVATE KEY";
+    for (algorithm, start) in [
+        (Algorithm::Rsa, "v=DKIM1; k=rsa; p=MIIBIjANBgkqhkiG9w0BAQEFAAOCAQ8AMIIBCgKCAQEA"),
+        (Algorithm::Ed25519, "v=DKIM1; k=ed25519; p="),
     ] {
         let key = PrivateKey::generate(algorithm).unwrap();
         let pem = |der: &[u8]| {
@@ -83,6 +84,20 @@ fn keys_survive_pem_and_rsa_is_published_as_subject_public_key_info() {
         assert_eq!(PrivateKey::from_pem(&pem(&key.der()[..30])).unwrap_err(), Error::Damaged);
     }
     assert_eq!(PrivateKey::from_pem("v=DKIM1; p=AAAA").unwrap_err(), Error::NoKey);
+}
+
+/// Version 0.1.0 stored the RSA keys that it generated in PKCS#1.
+#[test]
+fn an_rsa_key_in_pkcs1_is_read() {
+    let key = PrivateKey::generate(Algorithm::Rsa).unwrap();
+    let pkcs1 = yasna::parse_der(key.der(), |reader| {
+        reader.read_sequence(|info| {
+            let _version = info.next().read_der()?;
+            let _algorithm = info.next().read_der()?;
+            info.next().read_bytes()
+        })
+    });
+    assert_eq!(PrivateKey::from_der(&pkcs1.unwrap()).unwrap().public_key(), key.public_key());
 }
 
 #[test]

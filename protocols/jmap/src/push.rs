@@ -4,13 +4,12 @@
 //! Invariant: each message has a key pair and a salt of its own, so no nonce is used twice.
 
 use crate::{Error, Fields, Object};
+use aws_lc_rs::aead::{AES_128_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
+use aws_lc_rs::agreement::{ECDH_P256, EphemeralPrivateKey, PrivateKey, UnparsedPublicKey, agree_ephemeral};
+use aws_lc_rs::hmac;
+use aws_lc_rs::rand::{SecureRandom, SystemRandom};
+use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD as BASE64URL, Engine as _};
-use p256::elliptic_curve::sec1::ToSec1Point;
-use ring::aead::{AES_128_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
-use ring::agreement::{ECDH_P256, EphemeralPrivateKey, UnparsedPublicKey, agree_ephemeral};
-use ring::hmac;
-use ring::rand::{SecureRandom, SystemRandom};
-use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -64,7 +63,8 @@ impl Keys {
         let private = EphemeralPrivateKey::generate(&ECDH_P256, &random).ok()?;
         let own = private.compute_public_key().ok()?;
         let client = UnparsedPublicKey::new(&ECDH_P256, self.public_key()?);
-        agree_ephemeral(private, &client, |shared| self.seal(shared, own.as_ref(), &salt, payload)).ok()?
+        let seal = |shared: &[u8]| self.seal(shared, own.as_ref(), &salt, payload).ok_or(());
+        agree_ephemeral(private, client, (), seal).ok()
     }
 
     /// Makes the body from the result of the key agreement and our public key (RFC 8291 §3.4).
@@ -88,18 +88,14 @@ impl Keys {
 pub struct Vapid(EcdsaKeyPair);
 
 impl Vapid {
-    /// Makes the key pair that belongs to a secret random seed. `None` if the seed is zero, or the
-    /// system has no random numbers.
+    /// Makes the key pair that belongs to a secret random seed. `None` if the seed is zero.
     pub fn from_seed(mut seed: [u8; 32]) -> Option<Vapid> {
         // Every number of 255 bits is below the order of the curve.
         *seed.first_mut()? &= 0x7f;
-        // ring signs, but cannot compute the public key of a given private one.
-        let public = p256::SecretKey::from_slice(&seed).ok()?.public_key().to_sec1_point(false);
+        // Only the type for key agreement can compute the public key of a bare private one.
+        let public = PrivateKey::from_private_key(&ECDH_P256, &seed).ok()?.compute_public_key().ok()?;
         let algorithm = &ECDSA_P256_SHA256_FIXED_SIGNING;
-        let random = SystemRandom::new();
-        let pair =
-            EcdsaKeyPair::from_private_key_and_public_key(algorithm, &seed, public.as_bytes(), &random);
-        pair.ok().map(Vapid)
+        EcdsaKeyPair::from_private_key_and_public_key(algorithm, &seed, public.as_ref()).ok().map(Vapid)
     }
 
     /// The uncompressed public key in base64url, which is `applicationServerKey` (RFC 9749 §3).

@@ -1,23 +1,39 @@
 //! The addresses of a `From` header (RFC 5322 §3.6.2).
 //!
-//! The value is parsed by mail-parser, which mail-auth also uses for DMARC. With two different
-//! parsers, a crafted header could pass DMARC as one author and match an allowlist as another.
+//! DMARC and the allowlists both take the author from here. With two different parsers, a crafted
+//! header could pass DMARC as one author and match an allowlist as another.
 
-use mail_parser::HeaderValue;
-use mail_parser::parsers::MessageStream;
+use mail_parser::{HeaderForm, Mailbox, ParsedValue};
 
 /// Returns the addresses of a raw header in lower case, or nothing if it is not a `From` header.
 ///
 /// White space inside the header's name is ignored, because some parsers ignore it too.
 pub(crate) fn authors_in(header: &[u8]) -> Vec<String> {
-    let Some(value) = from_value(header) else { return Vec::new() };
-    // The last header of a truncated message has no line ending, but the parser needs one.
-    let value = [value, b"\r\n"].concat();
-    let HeaderValue::Address(list) = MessageStream::new(&value).parse_address() else {
-        return Vec::new();
-    };
-    let addresses = list.iter().filter_map(|mailbox| mailbox.address());
-    addresses.filter(|address| address.contains('@')).map(str::to_lowercase).collect()
+    from_value(header).map(authors_of).unwrap_or_default()
+}
+
+/// Returns the addresses in the value of a `From` header, in lower case (RFC 5322 §3.6.2).
+///
+/// mail-parser rejects an address with a control character. Such an address is returned without these
+/// characters, as mail readers display it.
+pub fn authors_of(value: &[u8]) -> Vec<String> {
+    let parsed = HeaderForm::Addresses.parse(value);
+    let is_rejected = |mailbox: Mailbox<'_>| mailbox.address().is_none() && mailbox.name().is_none();
+    if !mailboxes(&parsed).any(is_rejected) {
+        return addresses(&parsed).map(str::to_lowercase).collect();
+    }
+    let mut visible = value.to_vec();
+    visible.retain(|byte| !byte.is_ascii_control() || b"\t\n".contains(byte));
+    addresses(&HeaderForm::Addresses.parse(&visible)).map(str::to_lowercase).collect()
+}
+
+/// Returns the addresses of a parsed list that have a domain. Groups are flattened.
+pub(crate) fn addresses<'a>(parsed: &'a ParsedValue<'_>) -> impl Iterator<Item = &'a str> {
+    mailboxes(parsed).filter_map(|mailbox| mailbox.address()).filter(|address| address.contains('@'))
+}
+
+fn mailboxes<'a>(parsed: &'a ParsedValue<'_>) -> impl Iterator<Item = Mailbox<'a>> {
+    parsed.value().as_address().into_iter().flat_map(|list| list.mailboxes())
 }
 
 fn from_value(header: &[u8]) -> Option<&[u8]> {
@@ -36,6 +52,12 @@ mod tests {
         let both = ["a@a.example", "b@b.example"];
         assert_eq!(authors_in(b"From: A <A@a.example>,\r\n b@b.example (B)\r\n"), both);
         assert_eq!(authors_in(b"FROM: Team: a@a.example, b@b.example;"), both);
+    }
+
+    #[test]
+    fn a_control_character_does_not_hide_an_author() {
+        assert_eq!(authors_in(b"From: A <a\x01@a.example>\r\n"), ["a@a.example"]);
+        assert_eq!(authors_in(b"From: a@a.example\0,\r\n b@b.example\r\n"), ["a@a.example", "b@b.example"]);
     }
 
     #[test]

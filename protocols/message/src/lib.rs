@@ -28,6 +28,7 @@ pub mod preview;
 pub mod report;
 pub mod unwrap;
 
+pub use address::authors_of;
 pub use domain::registrable_domain;
 pub use html::{HtmlStats, visible_text};
 pub use link::{Link, LinkKind};

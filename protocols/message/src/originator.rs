@@ -5,8 +5,8 @@
 //! The parser therefore refuses syntax that readers interpret differently, where a parser for
 //! display would guess. Quoted display names and comments are not addresses.
 
-use mail_parser::HeaderValue;
-use mail_parser::parsers::MessageStream;
+use crate::address::addresses;
+use mail_parser::HeaderForm;
 
 /// The most addresses in one field.
 const ORIGINATORS_MAX: usize = 100;
@@ -28,12 +28,9 @@ pub fn originators(value: &[u8]) -> Option<Vec<String>> {
         return None;
     }
     // Some parsers decode encoded words before they look for quotes and comments. One of them
-    // evaluates DMARC, so its reading counts as well.
-    if value.windows(2).any(|pair| pair == b"=?")
-        && let HeaderValue::Address(list) = MessageStream::new(&[value, b"\r\n"].concat()).parse_address()
-    {
-        let addresses = list.iter().filter_map(|mailbox| mailbox.address());
-        found.extend(addresses.filter(|address| address.contains('@')).map(str::to_owned));
+    // finds the author for DMARC, so its reading counts as well.
+    if value.windows(2).any(|pair| pair == b"=?") {
+        found.extend(addresses(&HeaderForm::Addresses.parse(value)).map(str::to_owned));
     }
     found.sort_unstable();
     found.dedup();

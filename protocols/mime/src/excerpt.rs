@@ -22,7 +22,7 @@ impl HeaderExcerpt {
         let omitted =
             fields(block).filter(|field| is_name(field.name()) && !names.iter().any(|name| field.is(name)));
         let omitted: BTreeSet<_> = omitted.map(|field| field.name().to_ascii_lowercase()).collect();
-        let list: Vec<u8> = omitted.into_iter().flat_map(|name| name.into_iter().chain([b':'])).collect();
+        let list: Vec<u8> = omitted.into_iter().flat_map(|name| name.into_iter().chain(*b":")).collect();
         HeaderExcerpt([&list[..], b"\n", &select_fields(block, names, Select::Named)].concat().into())
     }
 

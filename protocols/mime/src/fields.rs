@@ -99,7 +99,7 @@ impl<'a> Iterator for Fields<'a> {
         }
         self.at = end;
         let mut value_end = end;
-        for line_end in [b'\n', b'\r'] {
+        for line_end in *b"\n\r" {
             let last = value_end.saturating_sub(1);
             if last > start && self.block.get(last) == Some(&line_end) {
                 value_end = last;

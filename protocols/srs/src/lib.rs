@@ -28,8 +28,8 @@
 #[cfg(test)]
 mod tests;
 
+use aws_lc_rs::hmac;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use ring::hmac;
 
 /// The number of days after the day of rewriting for which an SRS0 address is valid.
 pub const MAX_AGE_DAYS: u64 = 21;

@@ -22,36 +22,44 @@ macro_rules! number {
 
 number!(
     /// The ID of an account. It is never reused.
-    AccountId, u64
+    AccountId,
+    u64
 );
 number!(
     /// The ID of a customer. It is never reused.
-    CustomerId, u64
+    CustomerId,
+    u64
 );
 number!(
     /// The ID of a domain. It is never reused.
-    DomainId, u64
+    DomainId,
+    u64
 );
 number!(
     /// The ID of a shard, from 1. It is never reused.
-    ShardId, u32
+    ShardId,
+    u32
 );
 number!(
     /// The ID of a mailbox, never reused within its account (MAILBOXID of RFC 8474).
-    MailboxId, u32
+    MailboxId,
+    u32
 );
 number!(
     /// A message within its account, the same in every mailbox it is copied to (EMAILID of RFC 8474).
-    EmailId, u64
+    EmailId,
+    u64
 );
 number!(
     /// A thread within its account (THREADID of RFC 8474). It has the number of its first email.
-    ThreadId, u64
+    ThreadId,
+    u64
 );
 number!(
     /// The modification sequence of a mailbox (RFC 7162 §3.1.1): 63 bits, only grows.
     #[derive(Default)]
-    ModSeq, u64
+    ModSeq,
+    u64
 );
 
 /// A unique identifier of a message in a mailbox (RFC 9051 §2.3.1.1); never zero.

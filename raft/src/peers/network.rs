@@ -2,20 +2,23 @@
 //!
 //! Entries are sent with their blobs, in batches ([`super::batches`]) that are pipelined
 //! ([`super::pipeline`]). Heartbeats use a separate channel.
+//!
+//! openraft never cancels a request. This module ends heartbeats, votes and leadership transfers at
+//! their time limits, and all requests when the replica shuts down.
 
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use estafette_record::Record;
 use estafette_storage::{BlobHash, NewBlob};
-use futures_util::future::ready;
 use futures_util::{Stream, StreamExt, stream};
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::error::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2, Snapshot};
 
@@ -30,7 +33,7 @@ use crate::codec::{self, LogIdRow, VoteRow};
 use crate::log::Shared;
 use crate::snapshot;
 use crate::state::Source;
-use crate::types::{Entry, Leader, LogId, Payload, PendingBlob, Types, Vote};
+use crate::types::{Entry, Leader, LogId, Membership, Payload, PendingBlob, Types, Vote};
 use crate::{Channel, NodeId, TransportError};
 
 /// The maximum number of attempts when the peer reports missing blobs.
@@ -129,10 +132,31 @@ impl Peer {
         }
     }
 
+    /// Waits until the replica shuts down, or until `limit` has passed.
+    async fn abandoned(&self, limit: Option<Duration>) {
+        let mut stopping = self.shared.stopping.subscribe();
+        tokio::select! {
+            biased;
+            _ = stopping.wait_for(|is_stopping| *is_stopping) => {}
+            () = tokio::time::sleep(limit.unwrap_or_default()), if limit.is_some() => {}
+        }
+    }
+
+    /// Sends a request on the urgent channel, and waits for the response as long as `option` allows.
+    async fn call_urgently<T: Record>(&self, call: Rpc, option: &RPCOption) -> Result<T, RPCError<Types>> {
+        let response = tokio::select! {
+            biased;
+            response = self.client.call(self.target, Channel::Urgent, self.shared.group, call, []) => response,
+            () = self.abandoned(Some(option.hard_ttl())) => Err(TransportError::NoResponse),
+        };
+        response.map_err(|transport_error| unreachable_error(&transport_error))
+    }
+
     async fn request_vote(
         &self,
         rpc: VoteRequest<Types>,
         pre: bool,
+        option: &RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
         // openraft may have begun the election before a rollback was detected.
         let generation = Some(self.client.generations.own());
@@ -144,10 +168,10 @@ impl Peer {
             pre,
             vote: VoteRow::from(&rpc.vote),
             last: rpc.last_log_id.as_ref().map(LogIdRow::from),
-            transfer: rpc.leadership_transfer,
+            transfer: rpc.leadership_transfer_from.is_some(),
+            transfer_from: rpc.leadership_transfer_from.as_ref().map(VoteRow::from),
         };
-        let response = self.client.call(self.target, Channel::Urgent, self.shared.group, call, []).await;
-        match response.map_err(|transport_error| unreachable_error(&transport_error))? {
+        match self.call_urgently(call, option).await? {
             Voted::Response { vote, granted, last } => {
                 Ok(VoteResponse::new(Vote::from(vote), last.map(LogId::from), granted))
             }
@@ -197,47 +221,46 @@ impl RaftNetworkV2<Types> for Peer {
         &mut self,
         rpc: AppendEntriesRequest<Types>,
         _option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
-        let mut reply = pipeline::run(self, Box::pin(stream::once(ready(rpc))));
-        match reply.next().await {
-            Some(Ok(Ok(last))) => Ok(AppendEntriesResponse::PartialSuccess(last)),
-            Some(Ok(refused)) => Ok(refused.into()),
-            Some(Err(error)) => Err(error),
-            None => Err(unreachable_error(&TransportError::NoResponse)),
-        }
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
+        let mut replies = pipeline::run(self, stream::iter([rpc]));
+        replies.next().await.unwrap_or_else(|| Err(unreachable_error(&TransportError::NoResponse)))
     }
 
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
-        _option: RPCOption,
+        option: RPCOption,
     ) -> BoxFuture<'s, Result<BoxStream<'s, pipeline::Reply>, RPCError<Types>>>
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
     {
-        Box::pin(async move { Ok(pipeline::run(self, input)) })
+        // Only a heartbeat is a stream of exactly one request. The next heartbeat waits for its end.
+        let is_heartbeat = input.size_hint() == (1, Some(1));
+        let limit = is_heartbeat.then(|| option.hard_ttl());
+        let peer = &*self;
+        Box::pin(async move { Ok(pipeline::run(peer, input).take_until(peer.abandoned(limit)).boxed()) })
     }
 
     async fn vote(
         &mut self,
         rpc: VoteRequest<Types>,
-        _option: RPCOption,
+        option: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.request_vote(rpc, false).await
+        self.request_vote(rpc, false, &option).await
     }
 
     async fn pre_vote(
         &mut self,
         rpc: VoteRequest<Types>,
-        _option: RPCOption,
+        option: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.request_vote(rpc, true).await
+        self.request_vote(rpc, true, &option).await
     }
 
     async fn full_snapshot(
         &mut self,
         vote: Vote,
-        snapshot: Snapshot<Leader, u64, (), Source>,
+        snapshot: Snapshot<Leader, Membership, Source>,
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
@@ -253,16 +276,14 @@ impl RaftNetworkV2<Types> for Peer {
     async fn transfer_leader(
         &mut self,
         request: TransferLeaderRequest<Types>,
-        _option: RPCOption,
+        option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
         let call = Rpc::TimeoutNow {
             from: VoteRow::from(request.from_leader()),
             to: *request.to_node_id(),
             last: request.last_log_id().map(LogIdRow::from),
         };
-        let response =
-            self.client.call::<Done>(self.target, Channel::Urgent, self.shared.group, call, []).await;
-        match response.map_err(|transport_error| unreachable_error(&transport_error))? {
+        match self.call_urgently::<Done>(call, &option).await? {
             Reply::Value(()) => Ok(Ok(())),
             Reply::Refused(refused) => Err(unreachable_error(&PeerRefused(refused))),
         }

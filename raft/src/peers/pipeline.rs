@@ -18,7 +18,7 @@ use std::sync::Arc;
 use futures_util::{Stream, StreamExt, stream};
 use openraft::base::BoxStream;
 use openraft::error::RPCError;
-use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult};
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
@@ -35,7 +35,7 @@ const BATCHES_IN_FLIGHT: usize = 3;
 const RESENDS_MAX: usize = 3;
 
 /// The result of a batch as reported to openraft.
-pub(crate) type Reply = Result<StreamAppendResult<Types>, RPCError<Types>>;
+pub(crate) type Reply = Result<AppendResult<Types>, RPCError<Types>>;
 
 /// A batch and the peer's first response to it.
 type Sent = Result<(AppendBatch, Result<Appended, RPCError<Types>>), RPCError<Types>>;
@@ -170,10 +170,12 @@ async fn settle(peer: &Peer, sent: Sent, reached: &Reached) -> Reply {
     }
     match (response?, batch.prev) {
         (Appended::Success, _) => Ok(Ok(batch.last)),
-        (Appended::HigherVote(vote), _) => Ok(Err(StreamAppendError::HigherVote(vote.into()))),
+        (Appended::HigherVote(vote), _) => Ok(Err(AppendError::HigherVote(vote.into()))),
         // If the peer has already acknowledged `prev`, it has lost entries, which must not be
         // reported as a conflict.
-        (Appended::Conflict, Some(prev)) if !has_prev => Ok(Err(StreamAppendError::Conflict(prev))),
+        (Appended::Conflict, Some(prev)) if !has_prev => {
+            Ok(Err(AppendError::Conflict { log_id: prev, hint: None }))
+        }
         (other, _) => Err(peer.refused(other)),
     }
 }

@@ -6,7 +6,6 @@
 //! [`TRANSFER_TIME_MAX`].
 
 use std::collections::HashMap;
-use std::convert::Infallible;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -69,7 +68,7 @@ impl Transfers {
 impl PeerClient {
     /// Keeps recording the progress of the leader's transfers as that of the group. A leader with an
     /// older program reports none.
-    pub(crate) async fn follow_transfers(&self, leader: NodeId, group: GroupId) -> Infallible {
+    pub(crate) async fn follow_transfers(&self, leader: NodeId, group: GroupId) -> ! {
         loop {
             sleep(INQUIRY_INTERVAL).await;
             if !self.transfers.begin_inquiry(group) {

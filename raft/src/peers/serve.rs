@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use estafette_record::Record;
 use futures_util::future::BoxFuture;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
+use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest};
 use openraft::{ChangeMembers, Snapshot};
 
 use super::blobs::ReceiveError;
@@ -27,7 +27,7 @@ use crate::rollback::survey;
 use crate::snapshot::Reader;
 use crate::state::Source;
 use crate::threads::{LONG_COPY_BYTES, aside_if};
-use crate::types::{BoxedResult, LogId, SnapshotMeta, Vote};
+use crate::types::{BoxedResult, LogId, SnapshotMeta, Types, Vote};
 use crate::{Group, NodeId, Proposal, Reconfiguration};
 
 /// How long a batch that arrived out of order waits for its predecessor.
@@ -88,8 +88,15 @@ fn of_group<'a>(
                 closed(&call)
             }
             Rpc::Append(append) => wire::response(&appended(client, inner, append, tail).await),
-            Rpc::Vote { pre, vote, last, transfer, .. } => {
-                wire::response(&voted(inner, pre, vote, last, transfer).await)
+            Rpc::Vote { pre, vote, last, transfer, transfer_from, .. } => {
+                let mut request = VoteRequest::new(Vote::from(vote), last.map(LogId::from));
+                request.leadership_transfer_from = match transfer_from {
+                    Some(leader) => Some(Vote::from(leader)),
+                    // Version 0.1.0 does not name the leader, so it is taken to be this replica's.
+                    None if transfer => inner.current_vote().await,
+                    None => None,
+                };
+                wire::response(&voted(inner, pre, request).await)
             }
             Rpc::TimeoutNow { .. } if inner.shared.abstains() => reply::<()>(Err(Refused::Closed)),
             Rpc::TimeoutNow { from, to, last } => {
@@ -195,13 +202,13 @@ async fn appended(client: &Arc<PeerClient>, inner: &Inner, append: Append, mut t
         leader_commit: append.commit.map(LogId::from),
     };
     match inner.raft.append_entries(request).await {
-        Ok(AppendEntriesResponse::Success | AppendEntriesResponse::PartialSuccess(_)) => {
+        Ok(Ok(_)) => {
             client.blob_cache.used(&append.blobs);
             *inner.shared.led_at.lock() = Some(tokio::time::Instant::now());
             Appended::Success
         }
-        Ok(AppendEntriesResponse::Conflict) => conflict(inner, &append),
-        Ok(AppendEntriesResponse::HigherVote(vote)) => Appended::HigherVote(VoteRow::from(&vote)),
+        Ok(Err(AppendError::Conflict { .. })) => conflict(inner, &append),
+        Ok(Err(AppendError::HigherVote(vote))) => Appended::HigherVote(VoteRow::from(&vote)),
         Err(_) => Appended::Refused(Refused::Stopped),
     }
 }
@@ -223,13 +230,11 @@ fn conflict(inner: &Inner, append: &Append) -> Appended {
     if fence.is_closed() { Appended::Refused(Refused::Closed) } else { Appended::Conflict }
 }
 
-async fn voted(inner: &Inner, pre: bool, vote: VoteRow, last: Option<LogIdRow>, transfer: bool) -> Voted {
+async fn voted(inner: &Inner, pre: bool, request: VoteRequest<Types>) -> Voted {
     // The candidate may lack entries that this node has acknowledged and then lost.
-    if last.map(LogId::from) < inner.shared.fence.floor() {
+    if request.last_log_id < inner.shared.fence.floor() {
         return Voted::Refused(Refused::Closed);
     }
-    let mut request = VoteRequest::new(Vote::from(vote), last.map(LogId::from));
-    request.leadership_transfer = transfer;
     let response = if pre { inner.raft.pre_vote(request).await } else { inner.raft.vote(request).await };
     match response {
         Ok(response) => Voted::Response {

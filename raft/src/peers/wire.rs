@@ -34,9 +34,12 @@ pub(crate) enum Rpc {
         #[n(0)] pre: bool,
         #[n(1)] vote: VoteRow,
         #[n(2)] last: Option<LogIdRow>,
+        /// Whether a leader has told the candidate to stand.
         #[n(3)] transfer: bool,
         /// The candidate's generation.
         #[n(4)] generation: Option<u64>,
+        /// The vote of that leader. Version 0.1.0 does not send it.
+        #[n(5)] transfer_from: Option<VoteRow>,
     },
     /// A leadership transfer from the sender to the node `to`. → [`Done`]
     #[n(2)] TimeoutNow { #[n(0)] from: VoteRow, #[n(1)] to: u64, #[n(2)] last: Option<LogIdRow> },

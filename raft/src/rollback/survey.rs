@@ -155,7 +155,7 @@ async fn lift(group: &Group, answers: &[Answer], bootstrap: bool) -> Result<(), 
     if let Some(highest) = highest {
         let mut request = VoteRequest::new(Vote::new(highest.term, highest.node_id), floor);
         // This overrides the lease of the leader that the replica remembers.
-        request.leadership_transfer = true;
+        request.leadership_transfer_from = group.0.current_vote().await;
         let response = group.0.raft.vote(request).await;
         if !response.is_ok_and(|response| response.vote.leader_id >= highest) {
             return Err(Error::Unavailable { group: group.id() });

@@ -40,7 +40,9 @@ use crate::log::{Alive, Shared};
 use crate::settings::{ROUND_BYTES, ROUND_COMMANDS, ROUND_SLICE, SPACE_RETRY_INTERVAL};
 use crate::snapshot::{self, Ranges};
 use crate::threads::aside_if;
-use crate::types::{Commands, Entry, LogId, Payload, Responses, SnapshotMeta, StoredMembership, Types};
+use crate::types::{
+    Commands, Entry, Leader, LogId, Membership, Payload, Responses, SnapshotMeta, StoredMembership, Types,
+};
 use crate::{Context, Machine, MachineError};
 
 /// Adapts a [`Machine`] to openraft. The group's state machine worker owns it.
@@ -443,9 +445,7 @@ impl RaftStateMachine<Types> for StateMachine {
     }
 
     /// Returns a view of the current rows, which are at least as new as the last snapshot built.
-    async fn get_current_snapshot(
-        &mut self,
-    ) -> io::Result<Option<Snapshot<crate::types::Leader, u64, (), Source>>> {
+    async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot<Leader, Membership, Source>>> {
         if self.applied.log_id.is_none() {
             return Ok(None);
         }
@@ -528,7 +528,7 @@ pub(crate) struct Builder {
 impl RaftSnapshotBuilder<Types> for Builder {
     type SnapshotData = Source;
 
-    async fn build_snapshot(&mut self) -> io::Result<Snapshot<crate::types::Leader, u64, (), Source>> {
+    async fn build_snapshot(&mut self) -> io::Result<Snapshot<Leader, Membership, Source>> {
         let mut batch = Batch::new();
         if let Some(log_id) = &self.meta.last_log_id {
             // Syncing this write also syncs all earlier ones, because they share the write-ahead

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt};
-use openraft::RaftNetworkFactory;
+use openraft::network::RPCOption;
 use openraft::raft::AppendEntriesRequest;
+use openraft::{RaftNetworkFactory, RaftNetworkV2};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
@@ -170,4 +171,26 @@ async fn the_stream_of_a_heartbeat_ends_without_a_delay() {
     let [_, heartbeat, _] = requests();
     let replies = pipeline::run(&sender.peer, stream::iter([heartbeat]));
     assert_eq!(tokio::time::timeout(LONG, replies.count()).await.unwrap(), 1);
+}
+
+/// openraft sends no further heartbeat to a peer while one is in flight.
+#[tokio::test]
+async fn a_heartbeat_without_a_response_is_abandoned() {
+    let mut sender = Sender::new(0).await;
+    let [_, heartbeat, _] = requests();
+    let option = RPCOption::new(Duration::from_millis(50));
+    let replies = sender.peer.stream_append(stream::iter([heartbeat]), option).await.unwrap();
+    assert_eq!(tokio::time::timeout(LONG, replies.count()).await.unwrap(), 0);
+}
+
+#[tokio::test]
+async fn replication_waits_for_a_silent_peer_until_the_replica_shuts_down() {
+    let mut sender = Sender::new(0).await;
+    let [_, probe, _] = requests();
+    let input = stream::iter([probe]).chain(stream::poll_fn(|_| std::task::Poll::Pending));
+    let option = RPCOption::new(Duration::from_millis(50));
+    let mut replies = sender.peer.stream_append(input, option).await.unwrap();
+    assert_eq!(soon(&mut replies, Duration::from_millis(200)).await, None);
+    sender.shared.stopping.send_replace(true);
+    assert_eq!(tokio::time::timeout(LONG, replies.count()).await.unwrap(), 0);
 }

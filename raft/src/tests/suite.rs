@@ -13,7 +13,7 @@ use crate::counter::{self, Counter};
 use crate::log::{Alive, LogStore, Shared};
 use crate::snapshot;
 use crate::state::{Builder, Source, StateMachine};
-use crate::types::{Leader, LogId, SnapshotMeta, StoredMembership, Types};
+use crate::types::{Leader, LogId, Membership, SnapshotMeta, StoredMembership, Types};
 
 /// A state machine that installs snapshots through a file, as a real follower does.
 struct Peer {
@@ -46,7 +46,7 @@ impl RaftStateMachine<Types> for Peer {
         self.state.install_snapshot(meta, Source::File(path)).await
     }
 
-    async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot<Leader, u64, (), Source>>> {
+    async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot<Leader, Membership, Source>>> {
         self.state.get_current_snapshot().await
     }
 }

@@ -26,7 +26,7 @@ fn child() {
     let Ok(dir) = std::env::var(CHILD) else { return };
     let store = open(Path::new(&dir));
     let first = count(&store) + 1;
-    for number in first.. {
+    for number in first..u64::MAX {
         let mut batch = Batch::new();
         let pieces = blob(number);
         let hash = BlobHash::of(&pieces);

@@ -68,8 +68,7 @@ def test_a_customer_over_its_budget_loses_nothing_and_only_cannot_add(server, te
     assert code(server, ann, "PATCH", policy, {"allow": ["one@more.example"]}) == "directory-budget"
     assert "directory budget" in server.command("account", "create", f"new@{tenant.name}", check=False).stderr
     monkeypatch.setenv("SSL_CERT_FILE", server.ca)
-    monkeypatch.setattr(Client, "read_timeout", 30)
-    sieve = Client(*server.address("managesieve"), srvhostname="localhost")
+    sieve = Client(*server.address("managesieve"), srvhostname="localhost", timeout=30)
     assert sieve.connect(ann["username"], ann["password"], starttls=True, authmech="PLAIN")
     assert not sieve.putscript("more", "keep;") and b"directory budget" in sieve.errmsg
     with mail.imap(server, ann) as client:

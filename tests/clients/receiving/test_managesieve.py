@@ -103,8 +103,7 @@ def lands_in(server, account, mailbox):
 @pytest.mark.parametrize("mechanism", ["PLAIN", "LOGIN"])
 def test_sievelib(server, tenant, monkeypatch, mechanism):
     monkeypatch.setenv("SSL_CERT_FILE", server.ca)
-    monkeypatch.setattr(Client, "read_timeout", 30)
-    client = Client(*server.address("managesieve"), srvhostname="localhost")
+    client = Client(*server.address("managesieve"), srvhostname="localhost", timeout=30)
     assert client.connect(tenant.ann["address"], tenant.ann["password"], starttls=True, authmech=mechanism)
     assert "fileinto" in client.get_sieve_capabilities() and client.havespace("a", 1000)
     assert client.checkscript(SCRIPT) and client.listscripts() == (None, [])

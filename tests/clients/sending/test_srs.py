@@ -69,7 +69,7 @@ def srs(node, *arguments, **options):
     return shown
 
 
-@pytest.mark.parametrize("number, how", enumerate(["forward", "group", "bcc", "sieve"], 1))
+@pytest.mark.parametrize("number, how", [(1, "forward"), (2, "group"), (3, "bcc"), (4, "sieve")])
 def test_a_bounce_of_forwarded_mail_is_reported_to_the_sender(node, relay, number, how):
     account, to, sender = node.accounts[number], next(RECIPIENTS), f"{how}+{'long' * 20}@example.net"
     if how == "sieve":

@@ -11,7 +11,6 @@ use crate::sim::disk::Loss;
 use crate::sim::node::group_of;
 use estafette_raft::{GroupId, NodeId, Reconfiguration};
 use estafette_types::AccountId;
-use std::convert::Infallible;
 use std::ops::Range;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -161,10 +160,10 @@ impl Fault {
     }
 
     /// Begins the fault when it is first polled, and keeps it up. [`Cluster::heal`] ends it.
-    pub(super) async fn sustain(&self, cluster: &Cluster, random: &mut Random) -> Infallible {
+    pub(super) async fn sustain(&self, cluster: &Cluster, random: &mut Random) -> ! {
         self.begin(cluster, random);
         if self.kind != Kind::FlappingLink {
-            return std::future::pending().await;
+            std::future::pending::<()>().await;
         }
         let mut cut_for = FIRST_FLAP;
         let mut restored_for = FIRST_FLAP;

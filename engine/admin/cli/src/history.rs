@@ -184,7 +184,7 @@ impl HistoryCommand {
                 if !yes {
                     confirm::ask(&format!("deleted mail of {account} would be erased"))?;
                 }
-                erase(context, &mut client, &account, Some(ids).filter(|_| !all))
+                erase(context, &mut client, &account, (!all).then_some(ids))
             }
         }
     }

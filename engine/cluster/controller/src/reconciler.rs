@@ -124,7 +124,7 @@ async fn round(cluster: &ClusterController, reconciler: &mut State) -> bool {
     for (shard, replicas) in &placements {
         let voters: BTreeSet<NodeId> = replicas.iter().copied().collect();
         // This node runs the shard moves, which need the rows of both shards.
-        let learner = Some(cluster.peers.id()).filter(|_| moving.contains(shard));
+        let learner = moving.contains(shard).then(|| cluster.peers.id());
         let members = voters.iter().copied().chain(learner).collect();
         let group = cluster.peers.shard_group(*shard);
         moved |= reconcile_group(cluster, group, &Desired { voters, members }, reconciler).await;

@@ -8,13 +8,13 @@
 use crate::schedule::may_request;
 use crate::source::select;
 use crate::{CertificateService, Error, now_ms};
+use aws_lc_rs::digest::{SHA256, digest};
 use estafette_api_types::Certificate;
 use estafette_directory::{Actor, CertificateChange, Change, Origin, Sealed};
 use estafette_egress::Tlsa;
 use estafette_types::Domain;
 use rcgen::KeyPair;
-use ring::digest::{SHA256, digest};
-use rustls::crypto::ring::sign::any_supported_type;
+use rustls::crypto::aws_lc_rs::sign::any_supported_type;
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 

@@ -3,7 +3,7 @@
 use crate::{Error, to_ms};
 use estafette_directory::{DataKey, StoredCertificate};
 use estafette_reactor::tls::CertificateDetails;
-use rustls::crypto::ring::sign::any_supported_type;
+use rustls::crypto::aws_lc_rs::sign::any_supported_type;
 use rustls::sign::CertifiedKey;
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};

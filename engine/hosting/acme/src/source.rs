@@ -4,13 +4,13 @@
 //! applied. Keys are parsed at their first use.
 
 use crate::pem;
+use aws_lc_rs::digest::{SHA256, digest};
 use estafette_directory::{CertifiedHost, Directory, View};
 use estafette_reactor::tls::CertificateSource;
 use estafette_types::Current;
 use parking_lot::Mutex;
 use rcgen::{CertificateParams, CustomExtension, KeyPair};
-use ring::digest::{SHA256, digest};
-use rustls::crypto::ring::sign::any_supported_type;
+use rustls::crypto::aws_lc_rs::sign::any_supported_type;
 use rustls::sign::CertifiedKey;
 use rustls_pki_types::PrivatePkcs8KeyDer;
 use std::collections::HashMap;

@@ -8,10 +8,10 @@
 //! - A message is returned only if it matches its hash.
 //! - This module does no I/O.
 
+use aws_lc_rs::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
 use bytes::Bytes;
 use estafette_mailbox::cold::{ColdEmail, Location, PackId};
 use estafette_storage::BlobHash;
-use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
 use std::ops::Range;
 
 /// A larger message stays local, because a frame is held in memory.

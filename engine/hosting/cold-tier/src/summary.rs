@@ -3,7 +3,6 @@
 use estafette_mailbox::cold::Summary;
 use estafette_message::preview::{Preview, listed_view};
 use estafette_mime::{HeaderExcerpt, Structure};
-use std::convert::Infallible;
 use std::ops::Range;
 
 /// The header fields that mail clients ask for when they list, sort or thread a mailbox. Trace fields
@@ -60,7 +59,7 @@ pub(crate) fn of(message: &[u8]) -> Summary {
     let outline = Structure::of([message]);
     let header =
         HeaderExcerpt::of(part(outline.root().map_or(0..0, |root| root.header_range())), LISTED_FIELDS);
-    let Ok(preview) = Preview::of(&outline, |range| Ok::<_, Infallible>(part(range)));
-    let Ok(view) = listed_view(&outline, || Ok::<_, Infallible>(message));
+    let Ok(preview) = Preview::of(&outline, |range| Ok::<_, !>(part(range)));
+    let Ok(view) = listed_view(&outline, || Ok::<_, !>(message));
     Summary { outline, unwrapped: view.map(|view| view.structure), header, preview: preview.text }
 }

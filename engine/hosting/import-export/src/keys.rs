@@ -6,11 +6,11 @@
 //! which sealing the password with the lasting data key would not achieve. That key seals the files.
 
 use crate::Error;
+use aws_lc_rs::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use estafette_directory::{Sealed, SealedPassword};
 use estafette_node::job::{Done, Due, Job, JobResult, Jobs};
 use estafette_node::{Channel, PeerCall, Peers};
 use minicbor::bytes::ByteArray;
-use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};

@@ -1,5 +1,6 @@
 //! One attempt: the payload, its signatures, and the meaning of the response (Standard Webhooks 1.0.0).
 
+use aws_lc_rs::hmac;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
@@ -8,7 +9,6 @@ use estafette_egress::{Http, HttpLimits};
 use estafette_storage::now_ms;
 use hyper::header::CONTENT_TYPE;
 use hyper::{Request, StatusCode};
-use ring::hmac;
 use serde_json::{Value, json};
 use std::time::Duration;
 use time::OffsetDateTime;

@@ -73,7 +73,7 @@ impl Net {
     ) -> Result<TlsStream<S>, DialError> {
         let failed = |error: &dyn Display| DialError::Unusable(format!("TLS with {host} failed: {error}"));
         let name = ServerName::try_from(host.to_owned()).map_err(|error| failed(&error))?;
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
         let config = rustls::ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .map_err(|error| failed(&error))?

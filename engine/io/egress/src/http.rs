@@ -253,7 +253,7 @@ impl Http {
     async fn handshake(&self, url: &Url, stream: TcpStream) -> Result<TlsStream<TcpStream>, HttpError> {
         let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']).to_owned();
         let name = ServerName::try_from(host).map_err(|_| HttpError::Url(url.to_string()))?;
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
         let config = rustls::ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .map_err(|error| HttpError::Tls(error.to_string()))?
@@ -348,7 +348,7 @@ mod tests {
         let made = rcgen::generate_simple_self_signed(["www.example.org".to_owned()]).unwrap();
         std::fs::write(ca, made.cert.pem()).unwrap();
         let key = rustls_pki_types::PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
         let config = rustls::ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .unwrap()

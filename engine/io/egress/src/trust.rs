@@ -58,7 +58,8 @@ impl ServerCertVerifier for Verifier {
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        let fingerprint = hex::encode(ring::digest::digest(&ring::digest::SHA256, certificate.as_ref()));
+        let fingerprint =
+            hex::encode(aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, certificate.as_ref()));
         *self.presented.lock() = Some(fingerprint.clone());
         match &self.rule {
             Rule::Chain(chain) => chain.verify_server_cert(certificate, intermediates, name, ocsp, now),
@@ -106,7 +107,7 @@ impl Net {
     ) -> Result<TlsStream<TcpStream>, DialError> {
         let failed = |error: &dyn Display| DialError::Unusable(format!("TLS with {host} failed: {error}"));
         let name = ServerName::try_from(host.to_owned()).map_err(|error| failed(&error))?;
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
         let chain = |roots: Arc<RootCertStore>| {
             let built = WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(&provider)).build();
             built.map(Rule::Chain).map_err(|error| failed(&error))

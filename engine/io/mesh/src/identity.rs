@@ -68,7 +68,7 @@ impl fmt::Debug for Identity {
 }
 
 pub(crate) fn provider() -> CryptoProvider {
-    rustls::crypto::ring::default_provider()
+    rustls::crypto::aws_lc_rs::default_provider()
 }
 
 /// The only trusted CA, and the cluster for which it is trusted.

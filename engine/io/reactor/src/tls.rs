@@ -20,7 +20,7 @@ use rcgen::{
     KeyUsagePurpose,
 };
 use rustls::ServerConfig;
-use rustls::crypto::ring::Ticketer;
+use rustls::crypto::aws_lc_rs::{Ticketer, default_provider};
 use rustls::server::{ClientHello, ResolvesServerCert, ServerSessionMemoryCache, WebPkiClientVerifier};
 use rustls::sign::CertifiedKey;
 use rustls_pki_types::pem::PemObject;
@@ -247,7 +247,8 @@ impl Certificates {
 
 fn config(certificates: Resolver) -> Result<ServerConfig, Error> {
     let verifier = WebPkiClientVerifier::no_client_auth();
-    let mut config = ServerConfig::builder()
+    let mut config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
+        .with_safe_default_protocol_versions()?
         .with_client_cert_verifier(verifier)
         .with_cert_resolver(Arc::new(certificates));
     // Early data is disabled because it can be replayed (RFC 8446 §8).
@@ -372,8 +373,8 @@ fn read(files: &CertificateFiles) -> Result<CertifiedKey, Error> {
         Some(key) => key.clone_key(),
         None => PrivateKeyDer::from_pem_file(&files.key).map_err(|e| bad(&files.key, e.to_string()))?,
     };
-    let signer =
-        rustls::crypto::ring::sign::any_supported_type(&key).map_err(|e| bad(&files.key, e.to_string()))?;
+    let signer = rustls::crypto::aws_lc_rs::sign::any_supported_type(&key)
+        .map_err(|e| bad(&files.key, e.to_string()))?;
     let certified = CertifiedKey::new(chain, signer);
     match certified.keys_match() {
         Ok(()) | Err(rustls::Error::InconsistentKeys(rustls::InconsistentKeys::Unknown)) => Ok(certified),

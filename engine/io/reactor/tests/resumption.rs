@@ -30,7 +30,9 @@ fn certificates(folder: &Path) -> (Arc<Certificates>, CertificateFiles) {
 fn client(folder: &Path, version: &'static SupportedProtocolVersion) -> ClientConfig {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(folder.join("ca.pem")).unwrap()).unwrap();
-    ClientConfig::builder_with_protocol_versions(&[version])
+    ClientConfig::builder_with_provider(rustls::crypto::aws_lc_rs::default_provider().into())
+        .with_protocol_versions(&[version])
+        .unwrap()
         .with_root_certificates(roots)
         .with_no_client_auth()
 }

@@ -165,7 +165,7 @@ impl Bucket {
     ) -> io::Result<Bytes> {
         // Both requests with a body are refused without its digest.
         let digest = BASE64_STANDARD.encode(Md5::digest(&body));
-        let digest = Some(("content-md5", digest.as_str())).filter(|_| method == Method::PUT);
+        let digest = (method == Method::PUT).then_some(("content-md5", digest.as_str()));
         let headers: Vec<(&str, &str)> = headers.iter().copied().chain(digest).collect();
         let mut pause = RETRY_PAUSE;
         let mut retries_left = self.service.retries_max;

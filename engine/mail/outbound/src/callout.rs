@@ -17,7 +17,6 @@ use estafette_smtp::client::Outcome;
 use estafette_types::{Address, Domain};
 use futures_util::future::BoxFuture;
 use quick_cache::sync::Cache;
-use std::convert::Infallible;
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
@@ -75,7 +74,7 @@ impl Callouts {
                     FAILURE_LIFETIME
                 }
             };
-            Ok::<_, Infallible>((result.ok(), Instant::now() + lifetime))
+            Ok::<_, !>((result.ok(), Instant::now() + lifetime))
         };
         timeout_at(deadline, self.results.get_or_insert_async(&key, ask)).await.ok()?.ok()?.0
     }

@@ -11,6 +11,8 @@ use std::path::Path;
 use std::sync::Arc;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use tokio_rustls::rustls::crypto::aws_lc_rs::default_provider;
+use tokio_rustls::rustls::crypto::aws_lc_rs::kx_group::{SECP256R1, SECP384R1, X25519, X25519MLKEM768};
 use tokio_rustls::rustls::crypto::{
     CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key,
 };
@@ -20,7 +22,10 @@ use tokio_rustls::rustls::{
 
 /// Builds the connector for all sessions.
 pub(super) fn connector() -> Result<TlsConnector, TlsError> {
-    let provider = Arc::new(tokio_rustls::rustls::crypto::ring::default_provider());
+    // Only the first group is sent with a key. A post-quantum key would make the ClientHello larger than
+    // a packet, which some firewalls in front of mail servers drop. A server can still ask for it.
+    let kx_groups = vec![X25519, SECP256R1, SECP384R1, X25519MLKEM768];
+    let provider = Arc::new(CryptoProvider { kx_groups, ..default_provider() });
     let config = ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()?
         .dangerous()

@@ -108,7 +108,6 @@ impl<R> Window<R> {
 mod tests {
     use super::*;
     use std::cell::Cell;
-    use std::convert::Infallible;
 
     fn found(message: &[u8], denied: &str) -> Vec<String> {
         found_and_read(message, denied).0
@@ -121,7 +120,7 @@ mod tests {
         let read = |range: Range<u64>| {
             bytes_read.set(bytes_read.get() + range.end - range.start);
             let place = |at| usize::try_from(at).unwrap();
-            Ok::<_, Infallible>(message.slice(place(range.start)..place(range.end)))
+            Ok::<_, !>(message.slice(place(range.start)..place(range.end)))
         };
         let found = denied_files(message.len() as u64, read, &[denied.to_owned()]).unwrap();
         (found, bytes_read.get())

@@ -144,7 +144,7 @@ impl Authentication {
     /// Returns whether the From address `author` is authenticated: by DMARC, or, if its domain has
     /// no DMARC record, by SPF or DKIM for that domain, a parent or a subdomain.
     pub fn is_of_author(&self, author: &str) -> bool {
-        let domain = mail_auth::common::to_a_label(author.rsplit('@').next().unwrap_or_default());
+        let domain = crate::network::to_a_labels(author.rsplit('@').next().unwrap_or_default());
         let by_spf = (self.spf == AuthResult::Pass).then_some(&self.spf_domain);
         match self.dmarc {
             AuthResult::Pass => true,

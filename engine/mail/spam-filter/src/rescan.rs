@@ -1,8 +1,8 @@
-//! The second pass over a large message: DKIM body hashes, the virus scan and attachment hashes.
+//! The second pass over a large message: DKIM and ARC, the virus scan and attachment hashes.
 //!
-//! The first pass scans a prefix while the rest is still arriving, and assumes that the body
-//! matches its signatures. This pass reads the spooled message in chunks. The message must not be
-//! delivered or recorded before it has finished.
+//! The first pass scans a prefix while the rest is still arriving, and presumes that its signatures
+//! are valid. This pass reads the spooled message in chunks, and verifies them. The message must not
+//! be delivered or recorded before it has finished.
 
 use super::Caller;
 use super::scan::{PrefixScan, ScanResult, suspicion};
@@ -13,7 +13,7 @@ use estafette_raft::NewBlob;
 use estafette_spam_checks::attachment_hashes::denied_files;
 use estafette_spam_checks::evidence::{Answer, AuthResult, Authentication, DmarcPolicy, History, Lookups};
 use estafette_spam_checks::network::{Query, SignedInput};
-use estafette_spam_checks::signed::{BodyHashes, BodyHashing};
+use estafette_spam_checks::signed::{BodyHashing, HashedMessage};
 use estafette_spam_checks::{Evidence, Message, backscatter, stages};
 use futures_util::{Stream, StreamExt, stream};
 use std::io;
@@ -76,24 +76,24 @@ impl SpamFilter {
 }
 
 impl SpamFilter {
-    /// Repeats authentication only if the body hashes differ from those in the signatures.
+    /// Repeats authentication with the body, if the message has signatures.
     async fn authenticate(
         &self,
         caller: &Caller<'_>,
         header: &[u8],
         body: &NewBlob,
-        as_claimed: Answer<Authentication>,
+        presumed: Answer<Authentication>,
     ) -> Answer<Authentication> {
         let client = caller.client.to_canonical();
         let hello = caller.hello;
         let Some(network) = self.network_for(self.settings().allow_clients.contain(client)) else {
             return Answer::NotAsked;
         };
-        match hashes_of(body, BodyHashing::of_header(header)).await {
-            Ok(hashes) if hashes == BodyHashes::claimed(header) => as_claimed,
-            Ok(hashes) => {
+        let Some(hashing) = BodyHashing::of_header(header) else { return presumed };
+        match hashes_of(body, hashing).await {
+            Ok(hashed) => {
                 let sender = &caller.sender.to_string();
-                let message = SignedInput::Header(header, &hashes);
+                let message = SignedInput::Hashed(&hashed);
                 network.authenticate(Query { client, hello, sender, message, links: &[] }).await
             }
             Err(error) => Answer::Failed(error.to_string()),
@@ -134,10 +134,7 @@ impl ScanResult {
 }
 
 /// Computes the DKIM body hashes of a spooled message.
-async fn hashes_of(body: &NewBlob, mut hashing: BodyHashing) -> io::Result<BodyHashes> {
-    if hashing.is_needless() {
-        return Ok(hashing.finish());
-    }
+async fn hashes_of(body: &NewBlob, mut hashing: BodyHashing) -> io::Result<HashedMessage> {
     let body = body.clone();
     let hashed = tokio::task::spawn_blocking(move || {
         let mut is_header = true;

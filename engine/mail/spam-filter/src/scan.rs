@@ -17,7 +17,6 @@ use estafette_spam_checks::evidence::{
 use estafette_spam_checks::network::{LINKS_MAX, Query, SignedInput, is_domain};
 use estafette_spam_checks::phishing::Finding;
 use estafette_spam_checks::rules::{Hit, Rules};
-use estafette_spam_checks::signed::BodyHashes;
 use estafette_spam_checks::sketch::{Checksum, Checksums, counted_files};
 use estafette_spam_checks::stages::Prospect;
 use estafette_spam_checks::state::{Audience, CampaignRef};
@@ -26,7 +25,6 @@ use estafette_spam_checks::{Attachment, Evidence, Link, Message, READ_MAX_BYTES,
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, client_network};
 use futures_util::stream;
-use std::convert::Infallible;
 use std::net::IpAddr;
 use std::ops::Range;
 use std::sync::Arc;
@@ -155,7 +153,7 @@ pub(crate) struct PrefixScan {
     pub(crate) hits: Vec<Hit>,
     /// All phishing findings, including those that authentication would waive.
     pub(crate) phishing: Vec<Finding>,
-    /// The authentication result, assuming that the body matches its signatures.
+    /// The authentication result, presuming that all signatures are valid.
     pub(crate) authentication: Answer<Authentication>,
 }
 
@@ -270,7 +268,7 @@ impl SpamFilter {
 
     fn denied_files(&self, message: &Bytes) -> Vec<String> {
         let at = |offset| usize::try_from(offset).unwrap_or(message.len()).min(message.len());
-        let read = |range: Range<u64>| Ok::<_, Infallible>(message.slice(at(range.start)..at(range.end)));
+        let read = |range: Range<u64>| Ok::<_, !>(message.slice(at(range.start)..at(range.end)));
         let Ok(found) = denied_files(message.len() as u64, read, &self.denied_hashes());
         found
     }
@@ -319,15 +317,16 @@ impl SpamFilter {
         let signed = input.signed_header.as_deref();
         let body = bytes.get(message.header().len()..);
         let received = signed.zip(body).map(|(header, body)| [header, body].concat());
-        let claimed = (!input.is_whole).then(|| BodyHashes::claimed(message.header()));
+        let signed_input = if input.is_whole {
+            SignedInput::of(message, received.as_deref().unwrap_or(bytes))
+        } else {
+            SignedInput::Header(signed.unwrap_or(message.header()))
+        };
         let query = Query {
             client: input.client,
             hello: &input.hello,
             sender: &input.sender,
-            message: match &claimed {
-                Some(claimed) => SignedInput::Header(signed.unwrap_or(message.header()), claimed),
-                None => SignedInput::of(message, received.as_deref().unwrap_or(bytes)),
-            },
+            message: signed_input,
             links: &links,
         };
         network.look(query).await

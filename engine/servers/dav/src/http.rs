@@ -183,9 +183,8 @@ impl Answer {
 
     /// The inverse of [`Answer::record`].
     pub(crate) fn into_record<T: Record>(self) -> Result<T, Error> {
-        let record = Some(&self.body)
-            .filter(|_| self.status == 200)
-            .and_then(|body| estafette_record::decode(body).ok());
+        let record =
+            (self.status == 200).then_some(&self.body).and_then(|body| estafette_record::decode(body).ok());
         record.ok_or_else(|| Error::http(self.status.max(400), "the account is unavailable"))
     }
 
@@ -223,7 +222,7 @@ fn paced(body: Bytes, held: impl Send + 'static) -> Body {
     tokio::spawn(async move {
         let _held = held;
         for chunk in body.chunks(CHUNK_BYTES) {
-            let chunk = Ok::<_, std::convert::Infallible>(Bytes::copy_from_slice(chunk));
+            let chunk = Ok::<_, !>(Bytes::copy_from_slice(chunk));
             if sender.send_timeout(chunk, WAIT_TIMEOUT).await.is_err() {
                 break;
             }

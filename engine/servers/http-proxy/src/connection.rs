@@ -10,7 +10,6 @@ use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use std::convert::Infallible;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, copy, sink};
 use tokio::task::JoinSet;
@@ -58,9 +57,8 @@ pub(crate) async fn send(
 
 /// Serves the request of a stream.
 pub(crate) async fn serve(mut stream: impl AsyncRead + AsyncWrite + Unpin, handler: Handler) {
-    let service = service_fn(move |request: Request<Incoming>| {
-        handler(request.map(Body::new)).map(Ok::<_, Infallible>)
-    });
+    let service =
+        service_fn(move |request: Request<Incoming>| handler(request.map(Body::new)).map(Ok::<_, !>));
     let mut builder = hyper::server::conn::http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT);
     builder.max_buf_size(BUFFER_MAX_BYTES).keep_alive(false);

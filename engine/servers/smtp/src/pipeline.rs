@@ -167,7 +167,7 @@ impl Pipeline<'_> {
         let groups = self.decide(scan.as_deref(), &recipients, transaction.greylist)?;
         pace().await;
         // LMTP has a reply for each recipient.
-        let key = Some(message).filter(|_| self.kind != Kind::Lmtp).and_then(Fingerprint::of);
+        let key = if self.kind == Kind::Lmtp { None } else { Fingerprint::of(message) };
         let retriable = key.map(|key| (key, content.unmarked()));
         let variants = self.add_headers(&content, scan.as_deref(), &groups).await?;
         let taken = self.take_reports(&variants, scan.as_deref()).await?;

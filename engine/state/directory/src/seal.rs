@@ -11,11 +11,11 @@
 //! - A rotation adds a version to the data key, and removes none (decision 161). Backups and cold packs
 //!   need the former ones.
 
+use aws_lc_rs::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, MAX_TAG_LEN, NONCE_LEN, Nonce, UnboundKey};
 use estafette_record::{Decode, Encode, as_bytes};
 use minicbor::decode::{self, Decoder};
 use minicbor::encode::{self, Encoder, Write};
 use parking_lot::RwLock;
-use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, MAX_TAG_LEN, NONCE_LEN, Nonce, UnboundKey};
 use std::fmt;
 use std::sync::Arc;
 use zeroize::Zeroizing;

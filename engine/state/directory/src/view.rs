@@ -5,7 +5,9 @@ use crate::model::Account;
 use crate::seal::DataKey;
 use crate::store::tables::Directory;
 use estafette_types::AccountId;
-use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
+use parking_lot::{
+    RecursiveRwLock, RecursiveRwLockReadGuard, RecursiveRwLockWriteGuard, RwLock, RwLockWriteGuard,
+};
 use std::cell::Cell;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -26,7 +28,10 @@ pub struct View(Arc<Shared>);
 
 #[derive(Debug, Default)]
 struct Shared {
-    directory: RwLock<Directory>,
+    /// This lock admits readers while a writer waits, so that a thread can hold several guards.
+    directory: RecursiveRwLock<Directory>,
+    /// A writer holds this from before its wait for `directory`, so that new readers cannot starve it.
+    turnstile: RwLock<()>,
     data_key: DataKey,
     revision: AtomicU64,
     /// The longest hold of the write lock, in microseconds.
@@ -41,7 +46,7 @@ thread_local! {
 
 /// Keeps the directory unchanged until it is dropped. It cannot move to another thread.
 #[derive(Debug)]
-pub struct ReadGuard<'a>(RwLockReadGuard<'a, Directory>);
+pub struct ReadGuard<'a>(RecursiveRwLockReadGuard<'a, Directory>);
 
 impl Deref for ReadGuard<'_> {
     type Target = Directory;
@@ -61,7 +66,8 @@ impl View {
     /// Wraps a directory.
     pub fn new(directory: Directory) -> View {
         View(Arc::new(Shared {
-            directory: RwLock::new(directory),
+            directory: RecursiveRwLock::new(directory),
+            turnstile: RwLock::default(),
             data_key: DataKey::default(),
             revision: AtomicU64::new(0),
             longest_write_us: AtomicU64::new(0),
@@ -90,7 +96,9 @@ impl View {
         // A reader normally queues behind a waiting writer. A nested one must not, because that writer
         // waits for the outer guard.
         let is_nested = GUARDS.replace(GUARDS.get() + 1) > 0;
-        ReadGuard(if is_nested { self.0.directory.read_recursive() } else { self.0.directory.read() })
+        let must_queue = !is_nested && self.0.turnstile.is_locked_exclusive();
+        let _turn = must_queue.then(|| self.0.turnstile.read());
+        ReadGuard(self.0.directory.read())
     }
 
     /// A local counter that grows with every change. A result computed from [`View::read`] is current
@@ -119,9 +127,12 @@ impl View {
         let has_excess =
             |directory: &Directory| directory.accounts.has_excess() || directory.aliases.has_excess();
         while has_excess(&self.read()) {
-            let Some(mut directory) = self.0.directory.try_write_for(TRIM_WAIT) else { return };
+            let deadline = Instant::now() + TRIM_WAIT;
+            let Some(turn) = self.0.turnstile.try_write_until(deadline) else { return };
+            let Some(mut directory) = self.0.directory.try_write_until(deadline) else { return };
             let trimmed = (directory.accounts.trim(TRIM_PAGES), directory.aliases.trim(TRIM_PAGES));
-            RwLockWriteGuard::unlock_fair(directory);
+            RecursiveRwLockWriteGuard::unlock_fair(directory);
+            RwLockWriteGuard::unlock_fair(turn);
             drop(trimmed);
         }
     }
@@ -152,12 +163,14 @@ impl View {
 
     /// Makes a change that invalidates no result computed from the directory.
     pub(crate) fn change_without_revision<T>(&self, change: impl FnOnce(&mut Directory) -> T) -> T {
+        let turn = self.0.turnstile.write();
         let mut directory = self.0.directory.write();
         let since = Instant::now();
         let result = change(&mut directory);
         let held_us = u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX);
         // Waiting readers go first, even if the next slice of writes follows at once.
-        RwLockWriteGuard::unlock_fair(directory);
+        RecursiveRwLockWriteGuard::unlock_fair(directory);
+        RwLockWriteGuard::unlock_fair(turn);
         self.0.longest_write_us.fetch_max(held_us, Ordering::Relaxed);
         result
     }
@@ -176,17 +189,18 @@ impl View {
 mod tests {
     use super::*;
 
+    /// A nested reader that queued would deadlock with the writer.
     #[test]
     fn a_nested_reader_passes_a_waiting_writer() {
         let view = View::default();
         std::thread::scope(|scope| {
             let outer = view.read();
-            let writer = scope.spawn(|| view.0.directory.try_write_for(Duration::from_secs(10)).is_some());
-            while view.0.directory.try_read().is_some() && !writer.is_finished() {
+            let writer = scope.spawn(|| view.change(|_| ()));
+            while !view.0.turnstile.is_locked_exclusive() && !writer.is_finished() {
                 std::thread::yield_now();
             }
             drop((view.read(), outer));
-            assert!(writer.join().unwrap(), "the nested reader waited until the writer gave up");
+            writer.join().unwrap();
         });
     }
 }

@@ -230,7 +230,7 @@ pub(crate) struct Copies {
     /// email, and no [`ThreadRow`].
     pub(crate) shared_thread: Option<ThreadId>,
     /// The copies, oldest first. They are inline, because a page is decoded for each delivery.
-    pub(crate) all: SmallVec<[EmailCopy; 2]>,
+    pub(crate) all: SmallVec<EmailCopy, 2>,
 }
 
 impl Copies {
@@ -336,9 +336,9 @@ pub(crate) struct Share {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ThreadRow {
     /// All of its emails, visible or not, ascending.
-    pub(crate) emails: SmallVec<[EmailId; 6]>,
+    pub(crate) emails: SmallVec<EmailId, 6>,
     /// The mailboxes in which it has a visible email, ascending.
-    pub(crate) shares: SmallVec<[(MailboxId, Share); 2]>,
+    pub(crate) shares: SmallVec<(MailboxId, Share), 2>,
 }
 
 impl ThreadRow {

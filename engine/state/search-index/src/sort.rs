@@ -221,7 +221,7 @@ fn message_ids(value: &[u8]) -> impl Iterator<Item = &[u8]> {
 /// IDs that differ only in quoting or folding are equal (RFC 5256 §3).
 fn hash(id: &[u8]) -> [u8; 8] {
     let is_kept = |byte: &u8| !byte.is_ascii_whitespace() && !matches!(byte, b'"' | b'\\');
-    let id: SmallVec<[u8; 128]> = id.iter().copied().filter(is_kept).collect();
+    let id: SmallVec<u8, 128> = id.iter().copied().filter(is_kept).collect();
     blake3::hash(&id).as_bytes().first_chunk().copied().unwrap_or_default()
 }
 

@@ -44,7 +44,7 @@ struct Posting {
 #[derive(Default)]
 pub(crate) struct Vocabulary {
     short: HashMap<[u8; SHORT_BYTES], Slot, RandomState>,
-    long: HashMap<SmallVec<[u8; 2 * SHORT_BYTES]>, Slot, RandomState>,
+    long: HashMap<SmallVec<u8, { 2 * SHORT_BYTES }>, Slot, RandomState>,
     /// The number of words in both tables.
     words: u32,
     postings: Vec<Posting>,
@@ -108,7 +108,7 @@ impl Vocabulary {
                 let word = u128::from_le_bytes(*bytes) & (u128::MAX >> (8 * (SHORT_BYTES - len)));
                 self.short.entry(word.to_le_bytes()).or_insert(new)
             }
-            _ => self.long.entry(SmallVec::from_slice(text.get(..len).unwrap_or_default())).or_insert(new),
+            _ => self.long.entry(SmallVec::from(text.get(..len).unwrap_or_default())).or_insert(new),
         };
         if *last as usize <= self.earlier {
             if *last == 0 {

@@ -146,9 +146,7 @@ impl<'a> Repair<'a> {
                 && let Some(joint) = joint(property)
                 && (parsed.is_none() || is_prose(&line.text, !more.is_empty()))
             {
-                more.extend(
-                    Some([joint, &line.text]).filter(|_| !line.text.is_empty()).into_iter().flatten(),
-                );
+                more.extend((!line.text.is_empty()).then_some([joint, &line.text]).into_iter().flatten());
                 continue;
             }
             last.take().into_iter().for_each(|(property, more)| self.add(property, &more));

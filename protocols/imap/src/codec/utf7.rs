@@ -50,7 +50,7 @@ pub fn decode(name: &[u8]) -> Option<String> {
             out.push('&');
         } else {
             let bytes = BASE64.decode(shifted).ok().filter(|bytes| bytes.len().is_multiple_of(2))?;
-            let units = bytes.chunks_exact(2).filter_map(|pair| pair.try_into().ok().map(u16::from_be_bytes));
+            let units = bytes.as_chunks().0.iter().copied().map(u16::from_be_bytes);
             for c in char::decode_utf16(units) {
                 out.push(c.ok()?);
             }

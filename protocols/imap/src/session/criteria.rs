@@ -292,7 +292,6 @@ impl Criterion {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::convert::Infallible;
 
     struct Mail {
         flags: Flags,
@@ -302,7 +301,7 @@ mod tests {
     }
 
     impl SearchSubject for Mail {
-        type Error = Infallible;
+        type Error = !;
         fn uid(&self) -> Uid {
             Uid::new(7).unwrap()
         }
@@ -328,19 +327,19 @@ mod tests {
         fn thread_id(&self) -> ThreadId {
             ThreadId(2)
         }
-        fn sent_day(&mut self) -> Result<Option<i64>, Infallible> {
+        fn sent_day(&mut self) -> Result<Option<i64>, !> {
             Ok(Some(-1))
         }
-        fn header(&mut self, name: &str, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Infallible> {
+        fn header(&mut self, name: &str, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, !> {
             Ok(name.eq_ignore_ascii_case("subject") && self.subject.is_some_and(found))
         }
-        fn envelope(&mut self, found: &mut dyn FnMut(&Envelope) -> bool) -> Result<bool, Infallible> {
+        fn envelope(&mut self, found: &mut dyn FnMut(&Envelope) -> bool) -> Result<bool, !> {
             Ok(found(&Envelope::default()))
         }
-        fn headers(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Infallible> {
+        fn headers(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, !> {
             Ok(self.subject.is_some_and(found))
         }
-        fn body(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Infallible> {
+        fn body(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, !> {
             self.body_reads += 1;
             Ok(found(self.body))
         }

@@ -7,7 +7,6 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
 use estafette_mime::encode::{WORD_MAX_BYTES, folded_field, is_plain, phrase, quoted, text_words};
 use estafette_mime::{CrlfConverter, FIELD_MAX_BYTES, Scanner};
-use mail_builder::encoders::QuotedPrintableEncoder;
 use serde_json::Value;
 use time::format_description::well_known::Rfc2822;
 
@@ -132,9 +131,7 @@ pub(super) fn body(text: &str, boundary_prefix: &str) -> (&'static str, Vec<u8>)
     if is_7bit {
         return ("7bit", text.into_bytes());
     }
-    // Encoding into memory cannot fail.
-    let encoded = QuotedPrintableEncoder::new().preserve_line_breaks().encode(text.as_bytes());
-    ("quoted-printable", encoded.unwrap_or_default())
+    ("quoted-printable", encodify::qp::BODY.encode(text).into_bytes())
 }
 
 /// Encodes the content of a [`super::Piece::Blob`] while it is read.

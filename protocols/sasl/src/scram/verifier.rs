@@ -1,6 +1,6 @@
 //! The keys that a server stores in place of a password (RFC 5802 §3), and SASLprep (RFC 4013).
 
-use ring::{digest, hmac, pbkdf2};
+use aws_lc_rs::{digest, hmac, pbkdf2};
 use std::fmt;
 use std::num::NonZeroU32;
 use unicode_normalization::UnicodeNormalization;

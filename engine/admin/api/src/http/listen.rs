@@ -25,7 +25,6 @@ use hyper::header::{EXPECT, HeaderValue};
 use hyper::server::conn::http1::Builder;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use std::convert::Infallible;
 use std::future::Future;
 use std::io;
 use std::path::Path;
@@ -187,7 +186,7 @@ pub(crate) async fn handle(
     request: Request<Incoming>,
     peer: Peer,
     mut router: Router,
-) -> Result<Response, Infallible> {
+) -> Result<Response, !> {
     let expects_continue = request.headers().contains_key(EXPECT);
     let drain = Drain::default();
     let limits = AnonymousLimits::default();

@@ -26,7 +26,6 @@ use hyper::server::conn::http1::Builder;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use rustix::process::{Resource, getrlimit};
-use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -252,7 +251,7 @@ async fn respond(
     peer: Peer,
     router: Router,
     hsts: Option<HeaderValue>,
-) -> Result<Response, Infallible> {
+) -> Result<Response, !> {
     let limit = if router::is_service(request.uri()) { API_TIMEOUT } else { PAGE_TIMEOUT };
     let mut response = match timeout(limit, handle(request, peer, router)).await {
         Ok(response) => response?,

@@ -96,7 +96,9 @@ impl Rebalancer {
             let Some(id) = ids.next_if(|_| accounts.len() < wanted) else { break };
             let is_there = directory.peek_account(id).is_some_and(|account| account.shard == Some(pair.0));
             let can_move = directory.shard_move_of(id).is_none() && !directory.awaits_data(id);
-            accounts.extend(Some(id).filter(|_| is_there && can_move));
+            if is_there && can_move {
+                accounts.push(id);
+            }
         }
         self.next = ids.peek().map_or(0, |id| id.0);
         Some((pair, accounts)).filter(|(_, accounts)| !accounts.is_empty())

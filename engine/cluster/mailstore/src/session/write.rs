@@ -52,7 +52,7 @@ impl AccountSession {
                 return Err(Error::Unexpected);
             };
             // With several commands, the client learns of all of them from the change notifications.
-            own_modseq = Some(modseq).filter(|_| uids.len() <= BATCH_MESSAGES && !changed.is_empty());
+            own_modseq = (uids.len() <= BATCH_MESSAGES && !changed.is_empty()).then_some(modseq);
             modified = modified.union(&skipped);
         }
         let at = self.mailbox(mailbox);

@@ -31,8 +31,8 @@ impl Recorder for Counters {
 
     fn register_counter(&self, key: &Key, _: &Metadata<'_>) -> Counter {
         match key.name() {
-            "estafette_search_indexed_messages_total" => Counter::from_arc(Arc::clone(&self.indexed)),
-            "estafette_search_received_messages_total" => Counter::from_arc(Arc::clone(&self.received)),
+            "estafette_search_indexed_messages_total" => Counter::from(Arc::clone(&self.indexed)),
+            "estafette_search_received_messages_total" => Counter::from(Arc::clone(&self.received)),
             _ => Counter::noop(),
         }
     }

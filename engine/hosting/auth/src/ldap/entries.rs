@@ -115,7 +115,7 @@ pub(super) fn id_of(preset: LdapPreset, entry: &Entry<'_>) -> Option<LdapId> {
         return value.try_into().ok().map(LdapId);
     }
     let digits = value.iter().filter(|byte| **byte != b'-');
-    let mut digits = Some(digits).filter(|_| value.len() == 36)?;
+    let mut digits = (value.len() == 36).then_some(digits)?;
     let uuid =
         digits.try_fold(0_u128, |sum, digit| Some((sum << 4) | u128::from(char::from(*digit).to_digit(16)?)));
     uuid.map(|uuid| LdapId(uuid.to_be_bytes()))

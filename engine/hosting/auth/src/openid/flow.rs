@@ -86,7 +86,7 @@ impl Flow {
 
     fn url(&self, provider: &OpenIdProvider, endpoint: &str, hint: &str) -> Result<String, OpenIdError> {
         let mut url = Url::parse(endpoint).map_err(|error| Problem::Configuration.because(error))?;
-        let challenge = ring::digest::digest(&ring::digest::SHA256, self.verifier.as_bytes());
+        let challenge = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, self.verifier.as_bytes());
         let further =
             provider.settings.scopes.split_whitespace().filter(|one| !matches!(*one, "openid" | "email"));
         let scopes: Vec<&str> = ["openid", "email"].into_iter().chain(further).collect();

@@ -5,10 +5,10 @@
 
 use super::claims::Claims;
 use super::{OpenIdError, Problem};
-use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
-use ring::signature::{
+use aws_lc_rs::signature::{
     self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey, VerificationAlgorithm,
 };
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use serde_json::Value;
 
 /// The most keys of a set that are kept.

@@ -21,7 +21,6 @@ use hyper::http::request::Builder;
 use hyper::{Request, Response, StatusCode};
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use url::form_urlencoded;
@@ -257,8 +256,7 @@ impl Remote {
 
     fn slot(&self) -> Arc<Slot> {
         let key = (self.provider.customer, self.provider.settings.issuer.clone());
-        let Ok(slot) =
-            self.auth.providers.slots.get_or_insert_with(&key, || Ok::<_, Infallible>(Arc::default()));
+        let Ok(slot) = self.auth.providers.slots.get_or_insert_with(&key, || Ok::<_, !>(Arc::default()));
         slot
     }
 

@@ -40,7 +40,7 @@ fn authorizes(rules: &[Rule], address: IpAddr) -> bool {
 enum Fault {
     Dns(DnsError),
     /// Verifiers return `permerror`. The strings are the message and the fix.
-    Invalid(Kind, String, &'static str),
+    Invalid(Box<Kind>, String, &'static str),
 }
 
 impl From<DnsError> for Fault {
@@ -65,7 +65,7 @@ impl Expansion<'_> {
         Box::pin(async move {
             let malformed = |term: &str| {
                 Fault::Invalid(
-                    kind("spf-malformed").with("term", term).with("name", domain),
+                    Box::new(kind("spf-malformed").with("term", term).with("name", domain)),
                     format!("The term '{term}' in the SPF record of {domain} is malformed."),
                     "Correct or remove it.",
                 )
@@ -86,7 +86,7 @@ impl Expansion<'_> {
                 term.text
             );
             return Err(Fault::Invalid(
-                kind("spf-lookups").with("term", term.text),
+                Box::new(kind("spf-lookups").with("term", term.text)),
                 message,
                 "Remove unused includes, or replace a and mx terms with ip4 and ip6.",
             ));
@@ -119,7 +119,7 @@ impl Expansion<'_> {
                         texts.len()
                     );
                     return Err(Fault::Invalid(
-                        kind("spf-target").with("term", term.text).with("name", name),
+                        Box::new(kind("spf-target").with("term", term.text).with("name", name)),
                         message,
                         "Correct or remove the term.",
                     ));
@@ -138,7 +138,7 @@ impl Expansion<'_> {
             let message =
                 format!("{name} has more than {MX_HOSTS_MAX} MX hosts, which the term mx does not allow.");
             return Err(Fault::Invalid(
-                kind("spf-mx").with("name", name),
+                Box::new(kind("spf-mx").with("name", name)),
                 message,
                 "Replace the term with ip4 and ip6 terms.",
             ));
@@ -159,7 +159,7 @@ impl Checker<'_> {
             Ok(rules) => rules,
             Err(Fault::Dns(error)) => return Err(error),
             Err(Fault::Invalid(kind, message, fix)) => {
-                report.wrong(kind, message, fix);
+                report.wrong(*kind, message, fix);
                 return Ok(());
             }
         };

@@ -33,7 +33,7 @@ pub(crate) struct Client {
 pub(super) fn quote(text: &[u8]) -> Vec<u8> {
     let escaped =
         text.iter().flat_map(|byte| b"\"\\".contains(byte).then_some(b'\\').into_iter().chain([*byte]));
-    [b'"'].into_iter().chain(escaped).chain([b'"']).collect()
+    b"\"".iter().copied().chain(escaped).chain(*b"\"").collect()
 }
 
 impl Client {

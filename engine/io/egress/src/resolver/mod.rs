@@ -19,7 +19,6 @@ use hickory_proto::rr::{Name, RData, RecordType};
 use quick_cache::sync::Cache;
 use response::text;
 use servers::Servers;
-use std::convert::Infallible;
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -313,7 +312,7 @@ impl Resolver {
             return entry.0;
         }
         cache.remove_if(query, is_expired);
-        let empty = || Ok::<_, Infallible>(Entry(Arc::default(), ENTRY_BYTES));
+        let empty = || Ok::<_, !>(Entry(Arc::default(), ENTRY_BYTES));
         let Ok(entry) = cache.get_or_insert_with(query, empty);
         entry.0
     }

@@ -27,7 +27,7 @@ impl Raw {
     async fn connect(authority: &Authority, node: Option<u64>, to: &Node) -> Raw {
         let mut roots = RootCertStore::empty();
         roots.add(authority.certificate().to_vec().into()).unwrap();
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
         let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .unwrap()

@@ -119,7 +119,7 @@ mod tests {
         assert_eq!((envelope.reverse_path, envelope.body_type), (ReversePath::Null, BodyType::EightBitMime));
         let bytes = pieces.concat();
         let parsed = mail_parser::MessageParser::default().parse(&bytes).unwrap();
-        assert_eq!((parsed.headers().len(), parsed.parts.len()), (9, 3));
+        assert_eq!((parsed.headers().len(), parsed.parts().len()), (9, 3));
         assert!(parsed.bcc().is_none() && parsed.subject().unwrap().starts_with('é'));
     }
 }

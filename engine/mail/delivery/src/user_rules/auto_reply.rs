@@ -138,7 +138,6 @@ mod tests {
     use crate::user_rules::name_of;
     use estafette_mailbox::AutoReplyLimits;
     use estafette_types::ReversePath;
-    use mail_parser::MimeHeaders as _;
 
     fn auto_reply(kind: TextKind, text: &str) -> AutoReply {
         let limits = AutoReplyLimits { per_day: 1, interval_ms: 0, remembered: 1 };
@@ -179,7 +178,7 @@ mod tests {
         assert_eq!(parsed.body_text(0).unwrap().replace("\r\n", "\n").trim(), "Fort jusqu'à lundi.\nBob");
         let from = parsed.from().unwrap().first().unwrap();
         assert_eq!((from.name(), from.address()), (Some("Bob \"B\" Ö"), Some("sales@x.example")));
-        assert_eq!(parsed.references().as_text_list().unwrap().len(), 2);
+        assert_eq!(parsed.references().unwrap().len(), 2);
     }
 
     #[test]
@@ -193,7 +192,7 @@ mod tests {
         assert_eq!(parsed.to().unwrap().first().unwrap().name(), Some("Ann A"));
         let subject = parsed.subject().unwrap();
         assert!(subject.starts_with("Auto: a word") && subject.ends_with('…'), "{subject}");
-        assert_eq!(parsed.references().as_text_list().unwrap(), ["l@y", "m@y"]);
+        assert_eq!(Vec::from_iter(parsed.references().unwrap().iter()), ["l@y", "m@y"]);
     }
 
     #[test]
@@ -204,8 +203,8 @@ mod tests {
         let parsed = mail_parser::MessageParser::default().parse(text.as_bytes()).unwrap();
         assert_eq!(parsed.body_text(0).unwrap().trim(), "Back on Monday");
         assert!(parsed.body_html(0).unwrap().contains("<b>Monday</b>"));
-        let attached = parsed.attachment(0).unwrap();
-        assert_eq!((attached.attachment_name(), attached.contents()), (Some("prix é.pdf"), &b"%PDF"[..]));
+        let attached = parsed.attachments().next().unwrap();
+        assert_eq!((attached.attachment_name(), &*attached.decoded()), (Some("prix é.pdf"), &b"%PDF"[..]));
     }
 
     #[test]

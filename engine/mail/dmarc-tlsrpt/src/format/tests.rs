@@ -144,7 +144,7 @@ fn limits_and_damage_are_errors() {
 }
 
 #[test]
-fn what_is_written_is_read_back_also_by_mail_auth() {
+fn what_is_written_is_read_back() {
     for (report, is_dmarc) in [(one(XML), true), (one(JSON), false)] {
         let to = Address::parse("rua@bücher.example").unwrap();
         let (envelope, pieces) = mail::compose(&report, &mail::compressed(&report), &to, 0);
@@ -156,15 +156,7 @@ fn what_is_written_is_read_back_also_by_mail_auth() {
         );
         assert_eq!(message.contains("TLS-Report-Domain: example.org\r\n"), !is_dmarc);
         assert_eq!(read_message(message.as_bytes(), "other.example").unwrap(), std::slice::from_ref(&report));
-        let document = write(&report);
-        assert!(!document.contains("null"));
-        if is_dmarc {
-            let other = mail_auth::report::Report::parse_xml(document.as_bytes()).unwrap();
-            assert_eq!((other.domain(), other.records()[0].count()), ("example.org", 3));
-        } else {
-            let other = mail_auth::report::tlsrpt::TlsReport::parse_json(document.as_bytes()).unwrap();
-            assert_eq!(other.policies[0].summary.total_success, 9);
-        }
+        assert!(!write(&report).contains("null"));
     }
 }
 

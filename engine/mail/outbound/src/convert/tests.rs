@@ -1,7 +1,7 @@
 //! Converts messages, and reads the results with mail-parser.
 
 use super::*;
-use mail_parser::{MessageParser, MimeHeaders as _};
+use mail_parser::MessageParser;
 use proptest::prelude::*;
 
 const SEVEN_BIT: Limits = Limits { seven_bit: true, ascii_header: true };
@@ -40,7 +40,7 @@ fn only_the_parts_that_need_it_are_encoded() {
     assert!(out.is_ascii());
     let parsed = MessageParser::default().parse(&out).unwrap();
     assert_eq!(
-        (parsed.body_text(0).unwrap().as_ref(), parsed.content_transfer_encoding()),
+        (parsed.body_text(0).unwrap().as_ref(), parsed.root_part().content_transfer_encoding()),
         ("é", Some("7bit"))
     );
 }
@@ -49,7 +49,7 @@ fn only_the_parts_that_need_it_are_encoded() {
 fn a_long_header_is_folded_at_white_space() {
     let ids: Vec<String> = (0..200).map(|n| format!("<{n}@example.org>")).collect();
     let out = converted(format!("References: {}\r\n\r\na\r\n", ids.join(" ")).as_bytes(), Limits::default());
-    assert_eq!(MessageParser::default().parse(&out).unwrap().references().as_text_list().unwrap().len(), 200);
+    assert_eq!(MessageParser::default().parse(&out).unwrap().references().unwrap().len(), 200);
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn utf8_headers_become_ascii_unless_a_local_part_prevents_it() {
     let out = converted(given.as_bytes(), SEVEN_BIT);
     assert!(out.is_ascii());
     let parsed = MessageParser::default().parse(&out).unwrap();
-    let to: Vec<_> = parsed.to().unwrap().iter().map(|to| (to.name(), to.address().unwrap())).collect();
+    let to: Vec<_> = parsed.to().unwrap().mailboxes().map(|to| (to.name(), to.address().unwrap())).collect();
     assert_eq!(to, [(Some("Müller, Jörg"), "j@xn--bcher-kva.example"), (None, "k@xn--bcher-kva.example")]);
     assert_eq!(parsed.subject(), Some("Grüße à tous"));
     let impossible = "Cc: Jörg <jörg@example.org>\r\n\r\n".as_bytes();

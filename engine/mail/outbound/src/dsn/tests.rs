@@ -5,7 +5,7 @@ use estafette_queue::samples::{address, entry, recipient};
 use estafette_queue::{EntryId, LastReply, Recipient as Queued, State};
 use estafette_smtp::Reply;
 use estafette_types::{DsnReturn, ShardId};
-use mail_parser::{MessageParser, MimeHeaders, PartType};
+use mail_parser::MessageParser;
 use std::collections::BTreeMap;
 
 const ORIGINAL: &str = "Return-Path: <sender@example.org>\r\nReceived: from x\r\nMessage-ID: <m1@example.org>\r\n\
@@ -85,19 +85,20 @@ fn a_failure() {
     let content = parsed.content_type().unwrap();
     assert_eq!((content.ctype(), content.subtype()), ("multipart", Some("report")));
     assert_eq!(content.attribute("report-type"), Some("delivery-status"));
-    assert_eq!(parsed.header_raw("Auto-Submitted").map(str::trim), Some("auto-replied"));
+    assert_eq!(parsed.headers().get("Auto-Submitted").unwrap().raw_value().trim_ascii(), b"auto-replied");
     assert_eq!(parsed.from().unwrap().first().unwrap().address(), Some("postmaster@mx.example.org"));
     assert_eq!(parsed.to().unwrap().first().unwrap().address(), Some("sender@example.org"));
-    assert_eq!(parsed.references().as_text(), Some("m1@example.org"));
+    assert_eq!(Vec::from_iter(parsed.references().unwrap().iter()), ["m1@example.org"]);
     assert_eq!(parsed.date().unwrap().to_timestamp(), 1_800_000_100);
     let id = key().id.derived("failure", &indexes).to_string();
     assert_eq!(parsed.message_id(), Some(format!("{id}@mx.example.org").as_str()));
 
-    assert_eq!(parsed.parts.len(), 4, "the whole and its three parts");
+    let parts: Vec<_> = parsed.root().parts().collect();
+    assert_eq!(parts.len(), 4, "the whole and its three parts");
     let words = parsed.body_text(0).unwrap();
     assert!(words.contains("<bob@example.net>:") && words.contains("mx.example.net said: 550 5.1.1 no such"));
     assert!(!words.contains("waiting@"));
-    let PartType::Message(returned) = &parsed.parts[3].body else { panic!("{:?}", parsed.parts[3]) };
+    let returned = parts[3].nested().unwrap();
     assert_eq!(returned.subject(), Some("hello"));
     assert!(!text.contains("Return-Path: <sender@"), "that was for us");
     assert!(text.contains("\r\n\r\nReceived: from x\r\n"));

@@ -13,7 +13,6 @@ use crate::policy::{ResultType, TlsFailure};
 use estafette_egress::{DnsError, HttpError, HttpLimits, Net};
 use estafette_storage::now_ms;
 use quick_cache::sync::Cache;
-use std::convert::Infallible;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -156,7 +155,7 @@ impl StsCache {
         id: Option<&str>,
         timeout: Duration,
     ) -> (Option<Cached>, Option<TlsFailure>) {
-        let Ok(state) = self.domains.get_or_insert_with(domain, || Ok::<_, Infallible>(Arc::default()));
+        let Ok(state) = self.domains.get_or_insert_with(domain, || Ok::<_, !>(Arc::default()));
         let mut state = state.lock().await;
         if let Some(folder) = self.folder.as_ref().filter(|_| !state.is_loaded) {
             let path = folder.join(domain);
@@ -215,7 +214,7 @@ impl StsCache {
         }
         let now_ms = now_ms();
         let is_due = |last: u64| (now_ms.abs_diff(last) >= PURGE_INTERVAL_MS).then_some(now_ms);
-        if self.purged_ms.fetch_update(Ordering::Relaxed, Ordering::Relaxed, is_due).is_ok() {
+        if self.purged_ms.try_update(Ordering::Relaxed, Ordering::Relaxed, is_due).is_ok() {
             drop(spawn_blocking(move || purge(&folder)));
         }
     }

@@ -4,7 +4,7 @@ use crate::node::*;
 use crate::relay::{Relay, Script};
 use estafette_outbound::{RelayTls, Schedule};
 use estafette_types::{DsnNotify, DsnReturn};
-use mail_parser::{MessageParser, MimeHeaders};
+use mail_parser::MessageParser;
 use std::time::Duration;
 
 const BODY: &str = "Message-ID: <m@example.org>\r\nSubject: hello\r\n\r\nSecret text\r\n";

@@ -4,21 +4,24 @@
 //! signature are therefore verified concurrently and time out independently. Part of the timeout is
 //! reserved for DMARC.
 
+use super::author::{author_of, stand_in};
 use super::evaluation::{describe, of_policy};
-use super::records::{Records, select_dmarc, select_spf};
-use super::{LATE, Network, Query, SignedInput};
+use super::records::{Records, TimedOut, TxtOnly, late, select_dmarc, select_spf};
+use super::{Network, Query, SignedInput};
 use crate::evidence::{Answer, AuthResult, Authentication, DmarcPolicy};
 use estafette_message::Message;
+use futures_util::FutureExt as _;
 use futures_util::future::{join_all, join3};
-use mail_auth::common::crypto::Algorithm;
-use mail_auth::common::headers::HeaderWriter;
+use mail_auth::arc::ArcError;
 use mail_auth::dkim::{DkimError, Signature};
 use mail_auth::dmarc::verify::DmarcParameters;
+use mail_auth::headers::HeaderWriter;
 use mail_auth::spf::verify::SpfParameters;
 use mail_auth::{
     ArcOutput, AuthenticatedMessage, AuthenticationResults, DkimOutput, DkimResult, DmarcOutput, DmarcResult,
-    DnsError, Error, Parameters, SpfOutput, SpfResult,
+    Error, Parameters, SpfOutput, SpfResult,
 };
+use std::borrow::Cow;
 use std::net::IpAddr;
 use tokio::time::{Instant, timeout_at};
 
@@ -40,70 +43,88 @@ impl<'a> SignedInput<'a> {
         }
     }
 
-    fn parse(self) -> Option<AuthenticatedMessage<'a>> {
-        match self {
-            SignedInput::Whole(message) => crate::signed::parse_whole(message),
-            SignedInput::Unsigned(author) => Some(AuthenticatedMessage {
-                from: vec![author.to_owned()],
-                ..AuthenticatedMessage::default()
-            }),
-            SignedInput::Header(header, hashes) => {
-                let mut message = AuthenticatedMessage::parse(header)?;
-                hashes.put_into(&mut message);
-                Some(message)
-            }
+    /// Returns the message and its author, which is empty if there is none.
+    fn parse(self) -> Option<(AuthenticatedMessage<'a>, Cow<'a, str>)> {
+        let message = match self {
+            SignedInput::Unsigned(author) => return Some((AuthenticatedMessage::default(), author.into())),
+            SignedInput::Whole(bytes) | SignedInput::Header(bytes) => AuthenticatedMessage::parse(bytes)?,
+            SignedInput::Hashed(hashed) => hashed.message()?,
+        };
+        let author = author_of(&message).unwrap_or_default();
+        Some((message, author.into()))
+    }
+}
+
+/// Keeps the signatures that `is_kept` accepts, and drops the others.
+fn retain_signatures(message: &mut AuthenticatedMessage<'_>, mut is_kept: impl FnMut(&Signature) -> bool) {
+    // mail-auth demands a reason, which is never reported.
+    let dropped = || DkimError::UnsupportedVersion;
+    message.retain_dkim_signatures(|signature| is_kept(signature).then_some(()).ok_or_else(dropped));
+}
+
+/// Drops the signatures beyond the limits.
+fn bound_signatures(message: &mut AuthenticatedMessage<'_>) {
+    let mut places = 0..SIGNATURES_MAX;
+    retain_signatures(message, |signature| signature.h.len() <= SIGNED_FIELDS_MAX && places.next().is_some());
+}
+
+/// Returns a copy of a message that has only the signature at `index`.
+fn with_one_signature<'a>(message: &AuthenticatedMessage<'a>, index: usize) -> AuthenticatedMessage<'a> {
+    let mut copy = message.clone();
+    let mut indexes = 0..;
+    retain_signatures(&mut copy, |_| indexes.next() == Some(index));
+    copy
+}
+
+/// Returns the results of the signatures that mail-auth has refused to parse. One that uses SHA-1
+/// (RFC 8301 §3.1), or does not cover From (RFC 6376 §6.1.1), is a permanent error.
+fn refused_signatures(message: &AuthenticatedMessage<'_>) -> Vec<DkimOutput<'static>> {
+    let refused = message.errors().iter().filter(|field| field.name.eq_ignore_ascii_case(b"dkim-signature"));
+    let results = refused.take(SIGNATURES_MAX).map(|field| match field.header.clone() {
+        error @ Error::Dkim(DkimError::UnsupportedAlgorithm | DkimError::FromNotSigned) => {
+            DkimResult::PermError(error)
+        }
+        error => DkimResult::Neutral(error),
+    });
+    results.map(DkimOutput::from).collect()
+}
+
+/// Returns what a wrong body hash means. It is `fail`, where mail-auth says `neutral`, which is meant
+/// for signatures that cannot be processed (RFC 8601 §2.7.1). While the body is missing, mail-auth
+/// cannot go on to the key, and the signature is presumed valid.
+fn of_wrong_body_hash(input: SignedInput<'_>, error: &Error) -> DkimResult {
+    match input {
+        SignedInput::Header(_) => DkimResult::Pass,
+        SignedInput::Whole(_) | SignedInput::Unsigned(_) | SignedInput::Hashed(_) => {
+            DkimResult::Fail(error.clone())
         }
     }
 }
 
-/// Drops signatures beyond the limits, and all From addresses but the first. A second From domain
-/// would exempt the message from DMARC.
-fn bounded(mut message: AuthenticatedMessage<'_>) -> AuthenticatedMessage<'_> {
-    message.dkim_headers.retain(|field| field.header.h.len() <= SIGNED_FIELDS_MAX);
-    message.dkim_headers.truncate(SIGNATURES_MAX);
-    message.ams_headers.retain(|field| field.header.h.len() <= SIGNED_FIELDS_MAX);
-    message.errors.truncate(SIGNATURES_MAX);
-    message.from.retain(|author| author.contains('@'));
-    message.from.truncate(1);
-    message
-}
-
-/// Moves each signature but the first into a message of its own.
-fn further_signatures<'a>(message: &mut AuthenticatedMessage<'a>) -> Vec<AuthenticatedMessage<'a>> {
-    let further = message.dkim_headers.split_off(message.dkim_headers.len().min(1));
-    let alone = |signature| AuthenticatedMessage {
-        dkim_headers: vec![signature],
-        headers: message.headers.clone(),
-        body_hashes: message.body_hashes.clone(),
-        from: message.from.clone(),
-        ..AuthenticatedMessage::default()
-    };
-    further.into_iter().map(alone).collect()
-}
-
-fn late() -> Error {
-    Error::Dns(DnsError::Resolver(LATE.to_owned()))
-}
-
-/// Returns why a signature fails without being verified: it uses SHA-1 (RFC 8301 §3.1), or does not
-/// cover From (RFC 6376 §6.1.1).
-fn refusal(signature: &Signature) -> Option<Error> {
-    if signature.a == Algorithm::RsaSha1 {
-        return Some(Error::Dkim(DkimError::UnsupportedAlgorithm));
-    }
-    let covers_from = signature.h.iter().any(|name| name.eq_ignore_ascii_case("from"));
-    (!covers_from).then_some(Error::MissingParameters)
-}
-
-/// Reports a wrong body hash as `fail`. mail-auth says `neutral`, which is meant for signatures
-/// that cannot be processed (RFC 8601 §2.7.1).
-fn reclassified<'a>(output: DkimOutput<'a>, signature: &'a Signature) -> DkimOutput<'a> {
+/// Corrects the result of a signature whose body hash is wrong.
+fn reclassified<'a>(
+    input: SignedInput<'_>,
+    output: DkimOutput<'a>,
+    signature: &'a Signature,
+) -> DkimOutput<'a> {
     match output.result() {
-        DkimResult::Neutral(error @ Error::Dkim(DkimError::FailedBodyHashMatch)) => {
-            DkimOutput::fail(error.clone()).with_signature(signature)
+        DkimResult::Neutral(error @ Error::Dkim(DkimError::BodyHashMismatch)) => {
+            DkimOutput::from(of_wrong_body_hash(input, error)).with_signature(signature)
         }
         _ => output,
     }
+}
+
+/// Returns the result of a chain without its sets. A chain that does not validate has failed; ARC
+/// has no `neutral` (RFC 8617 §4.4).
+fn arc_verdict(input: SignedInput<'_>, output: &ArcOutput<'_>) -> ArcOutput<'static> {
+    ArcOutput::from(match output.result() {
+        DkimResult::Neutral(error @ Error::Arc(ArcError::BodyHashMismatch)) => {
+            of_wrong_body_hash(input, error)
+        }
+        DkimResult::Neutral(error) => DkimResult::Fail(error.clone()),
+        result => result.clone(),
+    })
 }
 
 impl Network {
@@ -111,7 +132,7 @@ impl Network {
     pub async fn authenticate(&self, query: Query<'_>) -> Answer<Authentication> {
         let began = Instant::now();
         let found = match query.message.parse() {
-            Some(message) => self.by_all(query, bounded(message), began).await,
+            Some((message, author)) => self.by_all(query, message, &author, began).await,
             None => {
                 let Query { client, hello, sender, .. } = query;
                 let spf = self.spf_of(client, hello, sender, began + self.settings.within).await;
@@ -126,30 +147,38 @@ impl Network {
         &self,
         query: Query<'_>,
         mut message: AuthenticatedMessage<'_>,
+        author: &str,
         began: Instant,
     ) -> Authentication {
         let Query { client, hello, sender, .. } = query;
         let until = began + self.settings.within.mul_f64(VERIFICATION_SHARE);
-        let further = further_signatures(&mut message);
-        let signed = std::iter::once(&message).chain(&further);
-        let (spf, dkim, arc) = join3(
+        let mut dkim = refused_signatures(&message);
+        bound_signatures(&mut message);
+        let copies = self.copies_by_signature(&message).await;
+        let signed = if copies.is_empty() { std::slice::from_ref(&message) } else { &copies };
+        let (spf, verified, arc) = join3(
             self.spf_of(client, hello, sender, until),
-            join_all(signed.map(|signed| self.dkim_of(signed, until))),
+            join_all(signed.iter().map(|signed| self.dkim_of(query.message, signed, until))),
             self.arc_of(&message, until),
         )
         .await;
-        let dkim = dkim.concat();
+        dkim.extend(verified.into_iter().flatten());
         let domain = spf_domain(hello, sender).to_ascii_lowercase();
-        let parameters = || DmarcParameters::new(&message, &dkim, &domain, &spf);
-        let (dmarc, policy_domain) = self.dmarc_of(parameters, began + self.settings.within).await;
-        let author = message.from.first().map(String::as_str).unwrap_or_default();
-        let results = self.results_of(query, &spf).with_dkim_results(&dkim, author).with_dmarc_result(&dmarc);
-        let results = if arc.sets().is_empty() { results } else { results.with_arc_result(&arc, client) };
+        let author_domain = author.rsplit('@').next().unwrap_or_default();
+        let (dmarc, policy_domain) =
+            self.dmarc_of(author_domain, (&domain, &spf), &dkim, began + self.settings.within).await;
+        let mut results =
+            self.results_of(query, &spf).with_dkim_results(&dkim, author).with_dmarc_result(&dmarc);
+        let verdict = arc_verdict(query.message, &arc);
+        if !arc.chain().is_empty() || message.has_arc_errors() {
+            results.set_arc_result(&verdict, client);
+        }
         let checks = dkim.iter().map(|output| of_dkim(output.result()));
         let holding = dkim.iter().filter(|output| output.result() == &DkimResult::Pass);
-        let vouching = arc.sets().last().filter(|set| {
-            super::auth_results::reports_dmarc_pass(set.results.value, author_domain(&message))
-        });
+        let vouching = arc
+            .chain()
+            .last()
+            .filter(|set| super::auth_results::reports_dmarc_pass(set.results.value, author_domain));
         Authentication {
             dkim: checks.min_by_key(|check| rank(*check)).unwrap_or(AuthResult::None),
             signers: holding.filter_map(|output| Some(output.signature()?.d.to_ascii_lowercase())).collect(),
@@ -157,15 +186,18 @@ impl Network {
             dmarc_policy: of_policy(dmarc.policy()),
             is_dkim_aligned: dmarc.dkim_result() == &DmarcResult::Pass,
             dmarc_evaluation: policy_domain.and_then(|name| describe(name, &dmarc, (&domain, &spf), &dkim)),
-            arc: of_dkim(arc.result()),
+            arc: of_dkim(verdict.result()),
             sealer: vouching.map(|set| set.seal.header.d.to_ascii_lowercase()),
             ..by_spf(query, &spf, &results)
         }
     }
 
     fn results_of(&self, query: Query<'_>, spf: &SpfOutput) -> AuthenticationResults<'_> {
-        let results = AuthenticationResults::new(&self.settings.hostname);
-        results.with_spf_mailfrom_result(spf, query.client, query.sender, query.hello)
+        let own = self.settings.hostname.as_str();
+        // The bare result is reported for `smtp.mailfrom`, even if the null sender had HELO checked.
+        let result = SpfOutput::new(String::new()).with_result(spf.result());
+        let identity = SpfParameters::mail_from(query.client, query.hello, own, query.sender);
+        AuthenticationResults::new(own).with_spf_result(&result, &identity)
     }
 
     /// Verifies SPF alone, which is possible before DATA.
@@ -181,16 +213,16 @@ impl Network {
         }
         let own = self.settings.hostname.as_str();
         let parameters = || match sender {
-            "" => SpfParameters::verify_ehlo(client, hello, own),
-            sender => SpfParameters::verify_mail_from(client, hello, own, sender),
+            "" => SpfParameters::helo(client, hello, own),
+            sender => SpfParameters::mail_from(client, hello, own, sender),
         };
         let evaluation = async {
             let records = Records::default();
-            let verify =
-                || self.authenticator.verify_spf(Parameters::new(parameters()).with_txt_cache(&records));
+            let cache = TxtOnly(&records);
+            let verify = || self.authenticator.verify_spf(Parameters::new(parameters()).with_cache(&cache));
             self.with_corrections(verify, &records, select_spf).await
         };
-        let Ok(output) = timeout_at(until, Box::pin(evaluation)).await else {
+        let Ok(output) = timeout_at(until, evaluation.boxed()).await else {
             return SpfOutput::new(domain.to_owned()).with_result(SpfResult::TempError);
         };
         if output.result() == SpfResult::None {
@@ -199,72 +231,75 @@ impl Network {
         output
     }
 
+    /// Returns a copy of the message for each of its signatures, or nothing unless it has several.
+    async fn copies_by_signature<'a>(
+        &self,
+        message: &AuthenticatedMessage<'a>,
+    ) -> Vec<AuthenticatedMessage<'a>> {
+        let count = message.dkim_signatures().len();
+        if count < 2 {
+            return Vec::new();
+        }
+        // A verification without keys leaves the body hashes in the message, so that the copies do
+        // not each compute them.
+        let without_keys = Parameters::new(message).with_cache(&TxtOnly(&TimedOut));
+        self.authenticator.verify_dkim(without_keys).boxed().await;
+        (0..count).map(|index| with_one_signature(message, index)).collect()
+    }
+
     /// Verifies a message that has at most one well-formed signature.
     async fn dkim_of<'a>(
         &self,
+        input: SignedInput<'_>,
         message: &'a AuthenticatedMessage<'a>,
         until: Instant,
-    ) -> Vec<DkimOutput<'a>> {
-        let signature = message.dkim_headers.first().map(|field| &field.header);
-        let malformed =
-            message.errors.iter().filter(|field| field.name.eq_ignore_ascii_case(b"dkim-signature"));
-        let mut outputs: Vec<_> = malformed.map(|field| DkimOutput::neutral(field.header.clone())).collect();
-        let Some(signature) = signature else { return outputs };
-        if let Some(error) = refusal(signature) {
-            outputs.push(DkimOutput::perm_err(error).with_signature(signature));
-            return outputs;
+    ) -> Option<DkimOutput<'a>> {
+        let signature = &message.dkim_signatures().first()?.header;
+        match timeout_at(until, self.authenticator.verify_dkim(message).boxed()).await {
+            // The earlier outputs are those of refused and dropped signatures.
+            Ok(mut checked) => checked.pop().map(|output| reclassified(input, output, signature)),
+            Err(_) => Some(DkimOutput::from(DkimResult::TempError(late())).with_signature(signature)),
         }
-        match timeout_at(until, Box::pin(self.authenticator.verify_dkim(message))).await {
-            // The earlier outputs repeat some of the malformed signatures.
-            Ok(mut checked) => outputs.extend(checked.pop().map(|output| reclassified(output, signature))),
-            Err(_) => outputs.push(DkimOutput::temp_err(late()).with_signature(signature)),
-        }
-        outputs
     }
 
     async fn arc_of<'a>(&self, message: &'a AuthenticatedMessage<'a>, until: Instant) -> ArcOutput<'a> {
-        if message.ams_headers.is_empty() && message.errors.is_empty() {
+        let signatures = message.arc_message_signatures();
+        if signatures.is_empty() && !message.has_arc_errors() {
             return ArcOutput::default();
         }
-        let Ok(output) = timeout_at(until, Box::pin(self.authenticator.verify_arc(message))).await else {
-            return ArcOutput::default().with_result(DkimResult::TempError(late()));
-        };
-        let uses_sha1 = message.as_headers.iter().any(|seal| seal.header.a == Algorithm::RsaSha1)
-            || message.ams_headers.last().is_some_and(|signature| signature.header.a == Algorithm::RsaSha1);
-        // A chain that does not validate has failed; ARC has no `neutral` (RFC 8617 §4.4).
-        let error = match output.result() {
-            DkimResult::Neutral(error) => error.clone(),
-            DkimResult::Pass if uses_sha1 => Error::Dkim(DkimError::UnsupportedAlgorithm),
-            _ => return output,
-        };
-        output.with_result(DkimResult::Fail(error))
+        if signatures.iter().any(|field| field.header.h.len() > SIGNED_FIELDS_MAX) {
+            return DkimResult::Fail(Error::Arc(ArcError::BrokenChain)).into();
+        }
+        let verified = timeout_at(until, self.authenticator.verify_arc(message).boxed()).await;
+        verified.unwrap_or_else(|_| DkimResult::TempError(late()).into())
     }
 
-    /// Also returns the domain whose record was applied.
-    async fn dmarc_of<'a>(
+    /// Evaluates DMARC for an author at `domain`. Also returns the domain whose record was applied.
+    async fn dmarc_of(
         &self,
-        parameters: impl Fn() -> DmarcParameters<'a>,
+        domain: &str,
+        (spf_domain, spf): (&str, &SpfOutput),
+        dkim: &[DkimOutput<'_>],
         until: Instant,
     ) -> (DmarcOutput, Option<String>) {
-        let domain = author_domain(parameters().message);
         if let Some(output) = self.without_dmarc.find(domain) {
             return (output, None);
         }
+        let header = stand_in(domain);
+        let message = AuthenticatedMessage::parse(header.as_bytes()).unwrap_or_default();
+        let parameters = || Parameters::new(DmarcParameters::new(&message, dkim, spf_domain, spf));
         let evaluation = async {
             let records = Records::default();
-            let verify =
-                || self.authenticator.verify_dmarc(Parameters::new(parameters()).with_txt_cache(&records));
+            let cache = TxtOnly(&records);
+            let verify = || self.authenticator.verify_dmarc(parameters().with_cache(&cache));
             let output = self.with_corrections(verify, &records, select_dmarc).await;
-            let policy_domain = output.dmarc_record().and_then(|record| records.publisher_of(record));
+            let policy_domain = output.record().and_then(|record| records.publisher_of(record));
             (output, policy_domain)
         };
-        let Ok((output, policy_domain)) = timeout_at(until, Box::pin(evaluation)).await else {
-            let late = DmarcResult::TempError(late());
-            let output = DmarcOutput::default()
-                .with_domain(domain)
-                .with_spf_result(late.clone())
-                .with_dkim_result(late);
-            return (output, None);
+        let Ok((output, policy_domain)) = timeout_at(until, evaluation.boxed()).await else {
+            // Only mail-auth can construct the output. It does so without waiting.
+            let failing = parameters().with_cache(&TxtOnly(&TimedOut));
+            return (self.authenticator.verify_dmarc(failing).boxed().await, None);
         };
         if !domain.is_empty() && output.result() == DmarcResult::None {
             self.without_dmarc.keep(domain, output.clone());
@@ -288,10 +323,6 @@ fn by_spf(query: Query<'_>, spf: &SpfOutput, results: &AuthenticationResults<'_>
         sealer: None,
         auth_results: field_body(results),
     }
-}
-
-fn author_domain<'a>(message: &'a AuthenticatedMessage<'_>) -> &'a str {
-    message.from.first().and_then(|author| author.rsplit('@').next()).unwrap_or_default()
 }
 
 /// Returns the domain for which SPF is evaluated (RFC 7208 §2.4).
@@ -354,11 +385,13 @@ mod tests {
             format!("DKIM-Signature: v=1; a=rsa-sha256; d=a.example; s=s; h=from{names}; bh=AAAA; b=AAAA\r\n")
         };
         let header = signature(SIGNED_FIELDS_MAX + 1) + &signature(SIGNED_FIELDS_MAX).repeat(100) + "\r\n";
-        let mut message = bounded(SignedInput::Whole(header.as_bytes()).parse().unwrap());
-        let further = further_signatures(&mut message);
-        let named =
-            |one: &AuthenticatedMessage<'_>| one.dkim_headers.iter().map(|field| field.header.h.len()).sum();
-        let named: Vec<usize> = further.iter().chain([&message]).map(named).collect();
+        let (mut message, _) = SignedInput::Whole(header.as_bytes()).parse().unwrap();
+        bound_signatures(&mut message);
+        let named = |index| {
+            let copy = with_one_signature(&message, index);
+            copy.dkim_signatures().iter().map(|field| field.header.h.len()).sum()
+        };
+        let named: Vec<usize> = (0..message.dkim_signatures().len()).map(named).collect();
         assert_eq!(named, [SIGNED_FIELDS_MAX; SIGNATURES_MAX]);
     }
 }

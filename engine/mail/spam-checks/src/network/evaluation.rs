@@ -12,7 +12,7 @@ pub(super) fn describe(
     (spf_domain, spf): (&str, &SpfOutput),
     dkim: &[DkimOutput<'_>],
 ) -> Option<Box<DmarcEvaluation>> {
-    let record = dmarc.dmarc_record().filter(|record| !record.rua.is_empty())?;
+    let record = dmarc.record().filter(|record| !record.rua.is_empty())?;
     if !matches!(dmarc.result(), DmarcResult::Pass | DmarcResult::Fail(_)) {
         return None;
     }

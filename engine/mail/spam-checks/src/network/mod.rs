@@ -8,6 +8,7 @@
 
 mod auth_results;
 mod authentication;
+mod author;
 mod cache;
 mod evaluation;
 mod lists;
@@ -15,14 +16,16 @@ mod records;
 mod weights;
 
 pub use auth_results::has_authserv_id;
+pub(crate) use author::to_a_labels;
 pub use lists::{LINKS_MAX, is_domain};
 pub use records::{select_dmarc, select_spf};
 pub(crate) use weights::{DNSBL_WEIGHT, URIBL_WEIGHT};
 pub use weights::{Weight, is_zone};
 
 use crate::evidence::{Answer, Lookups};
-use crate::signed::BodyHashes;
+use crate::signed::HashedMessage;
 use cache::ResultCache;
+use futures_util::FutureExt as _;
 use futures_util::future::{join, join5};
 use hickory_resolver::TokioResolver;
 use hickory_resolver::config::{ConnectionConfig, NameServerConfig, ResolverConfig, ResolverOpts};
@@ -97,8 +100,11 @@ pub enum SignedInput<'a> {
     Whole(&'a [u8]),
     /// The From address of a message without signatures or seals. Nothing else is needed.
     Unsigned(&'a str),
+    /// The header section of a large message whose body has not arrived. Well-formed signatures and
+    /// seals are presumed valid, so the result is only a forecast of that for [`SignedInput::Hashed`].
+    Header(&'a [u8]),
     /// The header section of a large message, and the hashes of its body.
-    Header(&'a [u8], &'a BodyHashes),
+    Hashed(&'a HashedMessage),
 }
 
 /// The DNS resolver with its caches.
@@ -196,7 +202,7 @@ impl Network {
         if let Some(names) = self.names.find(&address) {
             return Answer::Got(names);
         }
-        let output = Box::pin(self.authenticator.verify_iprev(client)).await;
+        let output = self.authenticator.verify_iprev(client).boxed().await;
         let names = match output.result {
             IprevResult::Pass => {
                 let names = output.ptr.iter().flat_map(|names| names.iter()).take(NAMES_MAX);

@@ -1,27 +1,25 @@
 //! Selects and parses SPF and DMARC records (RFC 7208 §4.5; RFC 9989 §4.8, §4.10).
 //!
-//! mail-auth takes the first TXT record that it can parse. The RFCs select by the version tag
-//! alone, reject several records at one name, and tolerate most syntax errors in DMARC. mail-auth
-//! reports each record that it has read to a cache, and consults that cache first. An evaluation is
-//! therefore checked afterwards, and repeated with corrected records in the rare case that one was
-//! misread.
+//! mail-auth takes the first SPF record that it can parse, where the RFC selects by the version tag
+//! alone and rejects several records at one name. In DMARC, it ignores `pct=0`, and discards a record
+//! that repeats a tag. mail-auth reports each record that it has read to a cache, and consults that
+//! cache first. An evaluation is therefore checked afterwards, and repeated with corrected records in
+//! the rare case that one was misread.
 
-use super::Network;
+use super::{LATE, Network};
 use hickory_resolver::proto::rr::{Name, RData};
-use mail_auth::common::parse::TxtRecordParser;
-use mail_auth::dmarc::{Alignment, Dmarc, Policy, Psd, Report, URI};
-use mail_auth::spf::Spf;
-use mail_auth::{DnsError, Error, ResolverCache, Txt, Version};
+use mail_auth::dmarc::DmarcRecord;
+use mail_auth::dns::TxtRecordParser;
+use mail_auth::spf::SpfRecord;
+use mail_auth::{DnsCache, DnsError, Error, NoCache, ResolverCache, TxtRecord, TxtRecordKind};
 use std::borrow::Borrow;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::hash::Hash;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 /// The most times that one evaluation is repeated. Each repetition corrects at least one record.
 const CORRECTIONS_MAX: usize = 8;
-
-const NO_RECORD: Txt = Txt::Error(Error::Dns(DnsError::InvalidRecordType));
 
 /// The TXT records of one SPF or DMARC evaluation.
 #[derive(Default)]
@@ -30,21 +28,21 @@ pub(super) struct Records(Mutex<Entries>);
 #[derive(Default)]
 struct Entries {
     /// The records as mail-auth has read them, by name.
-    unchecked: Vec<(Box<str>, Txt)>,
+    unchecked: Vec<(Box<str>, TxtRecord)>,
     /// The records as the RFC selects them.
-    checked: HashMap<Box<str>, Txt>,
+    checked: HashMap<Box<str>, TxtRecord>,
     /// The DMARC records as mail-auth has read them, once they are checked.
-    read: Vec<(Box<str>, Arc<Dmarc>)>,
+    read: Vec<(Box<str>, Arc<DmarcRecord>)>,
 }
 
 impl Records {
     /// Returns the domain that published `applied`, which mail-auth's output does not name. A parent
     /// may publish the same text, so the record is found by its identity.
-    pub(super) fn publisher_of(&self, applied: &Dmarc) -> Option<String> {
+    pub(super) fn publisher_of(&self, applied: &DmarcRecord) -> Option<String> {
         let entries = self.entries();
         let unchecked = entries.unchecked.iter().map(|(name, record)| (name, record));
         let parsed = entries.checked.iter().chain(unchecked).filter_map(|(name, record)| match record {
-            Txt::Dmarc(record) => Some((name, record)),
+            TxtRecord::Dmarc(record) => Some((name, record)),
             _ => None,
         });
         let mut all = entries.read.iter().map(|(name, record)| (name, record)).chain(parsed);
@@ -57,23 +55,80 @@ impl Records {
     }
 }
 
-impl ResolverCache<Box<str>, Txt> for Records {
-    fn get<Q: Hash + Eq + ?Sized>(&self, name: &Q) -> Option<Txt>
+impl ResolverCache<Box<str>, TxtRecord> for Records {
+    fn get<Q: Hash + Eq + ?Sized>(&self, name: &Q) -> Option<TxtRecord>
     where
         Box<str>: Borrow<Q>,
     {
         self.entries().checked.get(name).cloned()
     }
 
-    fn remove<Q: Hash + Eq + ?Sized>(&self, name: &Q) -> Option<Txt>
+    fn remove<Q: Hash + Eq + ?Sized>(&self, name: &Q) -> Option<TxtRecord>
     where
         Box<str>: Borrow<Q>,
     {
         self.entries().checked.remove(name)
     }
 
-    fn insert(&self, name: Box<str>, record: Txt, _: Instant) {
+    fn insert(&self, name: Box<str>, record: TxtRecord, _: Instant) {
         self.entries().unchecked.push((name, record));
+    }
+}
+
+/// Fails every TXT lookup at once, as if it had timed out.
+pub(super) struct TimedOut;
+
+/// Returns the error of a lookup that has timed out.
+pub(super) fn late() -> Error {
+    Error::Dns(DnsError::Resolver(LATE.to_owned()))
+}
+
+impl ResolverCache<Box<str>, TxtRecord> for TimedOut {
+    fn get<Q: Hash + Eq + ?Sized>(&self, _: &Q) -> Option<TxtRecord>
+    where
+        Box<str>: Borrow<Q>,
+    {
+        Some(TxtRecord::Error(late()))
+    }
+
+    fn remove<Q: Hash + Eq + ?Sized>(&self, _: &Q) -> Option<TxtRecord>
+    where
+        Box<str>: Borrow<Q>,
+    {
+        None
+    }
+
+    fn insert(&self, _: Box<str>, _: TxtRecord, _: Instant) {}
+}
+
+/// Presents a cache of TXT records to mail-auth. Other types of records go to the resolver.
+pub(super) struct TxtOnly<'a, C>(pub(super) &'a C);
+
+impl<C: ResolverCache<Box<str>, TxtRecord>> DnsCache for TxtOnly<'_, C> {
+    type Txt = C;
+    type Mx = NoCache;
+    type Ipv4 = NoCache;
+    type Ipv6 = NoCache;
+    type Ptr = NoCache;
+
+    fn txt(&self) -> Option<&C> {
+        Some(self.0)
+    }
+
+    fn mx(&self) -> Option<&NoCache> {
+        None
+    }
+
+    fn ipv4(&self) -> Option<&NoCache> {
+        None
+    }
+
+    fn ipv6(&self) -> Option<&NoCache> {
+        None
+    }
+
+    fn ptr(&self) -> Option<&NoCache> {
+        None
     }
 }
 
@@ -83,7 +138,7 @@ impl Network {
         &self,
         evaluate: impl Fn() -> F,
         records: &Records,
-        select: fn(&[Vec<u8>]) -> Txt,
+        select: fn(&[Vec<u8>]) -> TxtRecord,
     ) -> F::Output {
         for _ in 0..CORRECTIONS_MAX {
             let output = evaluate().await;
@@ -96,15 +151,20 @@ impl Network {
 
     /// Checks the records that the last evaluation has read against `select`. Returns whether one
     /// was misread, so that the evaluation must be repeated.
-    async fn correct(&self, records: &Records, select: fn(&[Vec<u8>]) -> Txt) -> bool {
+    async fn correct(&self, records: &Records, select: fn(&[Vec<u8>]) -> TxtRecord) -> bool {
         let unchecked = std::mem::take(&mut records.entries().unchecked);
         let mut is_corrected = false;
         for (name, read) in unchecked {
             // The text of an `exp=` modifier is not a policy.
-            if matches!(read, Txt::SpfMacro(_)) {
+            let is_explanation = matches!(
+                read,
+                TxtRecord::SpfExplanation(_) | TxtRecord::Invalid { kind: TxtRecordKind::SpfExplanation, .. }
+            );
+            // A name without TXT records cannot have been misread.
+            if is_explanation || matches!(read, TxtRecord::Error(_)) {
                 continue;
             }
-            if let Txt::Dmarc(record) = &read {
+            if let TxtRecord::Dmarc(record) = &read {
                 records.entries().read.push((name.clone(), Arc::clone(record)));
             }
             let Some(texts) = self.texts(&name).await else { continue };
@@ -126,98 +186,67 @@ impl Network {
     }
 }
 
-fn have_same_effect(one: &Txt, other: &Txt) -> bool {
-    let effect =
-        |of: &Dmarc| (of.p, of.sp, of.np, of.adkim, of.aspf, of.psd.clone(), of.t, of.rua.is_empty());
+fn have_same_effect(one: &TxtRecord, other: &TxtRecord) -> bool {
     match (one, other) {
-        (Txt::Spf(one), Txt::Spf(other)) => one == other,
-        (Txt::Dmarc(one), Txt::Dmarc(other)) => effect(one) == effect(other),
-        (Txt::Error(one), Txt::Error(other)) => one == other,
+        (TxtRecord::Spf(one), TxtRecord::Spf(other)) => one == other,
+        (TxtRecord::Dmarc(one), TxtRecord::Dmarc(other)) => one == other,
+        (TxtRecord::Invalid { error: one, .. }, TxtRecord::Invalid { error: other, .. }) => one == other,
         _ => false,
     }
 }
 
 /// Selects the SPF record among the TXT records of a name. Several SPF records, or one with a
 /// syntax error, yield the error that makes the result `permerror` (RFC 7208 §4.5, §4.6).
-pub fn select_spf(texts: &[Vec<u8>]) -> Txt {
+pub fn select_spf(texts: &[Vec<u8>]) -> TxtRecord {
     let is_spf = |text: &&Vec<u8>| {
         text.split(|byte| *byte == b' ').next().is_some_and(|version| version.eq_ignore_ascii_case(b"v=spf1"))
     };
     let mut records = texts.iter().filter(is_spf);
-    match (records.next(), records.next()) {
-        (None, _) => NO_RECORD,
-        (Some(only), None) => Spf::parse(only).map_err(|_| Error::ParseError).into(),
-        (Some(_), Some(_)) => Txt::Error(Error::ParseError),
-    }
+    TxtRecord::from(match (records.next(), records.next()) {
+        (None, _) => Err(Error::Dns(DnsError::InvalidRecordType)),
+        (Some(only), None) => SpfRecord::parse(only).map_err(|_| Error::Parse),
+        (Some(_), Some(_)) => Err(Error::Parse),
+    })
 }
 
 /// Selects the DMARC record among the TXT records of a name. Several DMARC records count as none,
 /// so that the tree walk continues at the parent domain (RFC 9989 §4.10).
-pub fn select_dmarc(texts: &[Vec<u8>]) -> Txt {
-    let mut records = texts.iter().filter_map(|text| parse_dmarc(&String::from_utf8_lossy(text)));
-    match (records.next(), records.next()) {
-        (Some(only), None) => only.into(),
-        _ => NO_RECORD,
-    }
+pub fn select_dmarc(texts: &[Vec<u8>]) -> TxtRecord {
+    let texts: Vec<Vec<u8>> =
+        texts.iter().map(|text| normalized_dmarc(&String::from_utf8_lossy(text))).collect();
+    DmarcRecord::parse_records(&texts).into()
 }
 
-/// Returns `None` unless the text begins with the version tag. Unknown tags are ignored, and an
-/// invalid value gives way to the default (RFC 9989 §4.8).
-fn parse_dmarc(text: &str) -> Option<Dmarc> {
-    let mut tags =
-        text.split(';').map(|tag| tag.split_once('=').map(|(name, value)| (name.trim(), value.trim())));
-    if !matches!(tags.next(), Some(Some(("v" | "V", "DMARC1")))) {
-        return None;
+/// Rewrites a record for mail-auth. `t=y` replaces `pct=0`, which many domains still publish
+/// (RFC 9989 §A.6). Of a repeated tag the first counts, so that the policy is not lost (§4.8).
+fn normalized_dmarc(text: &str) -> Vec<u8> {
+    let mut tags: Vec<&str> = text.split(';').collect();
+    let mut pairs = tags.iter().filter_map(|tag| tag.split_once('='));
+    let percentage = pairs.find(|(name, _)| name.trim().eq_ignore_ascii_case("pct"));
+    if percentage.is_some_and(|(_, value)| value.trim().parse() == Ok(0_u8)) {
+        // The version tag must stay the first.
+        tags.insert(1, "t=y");
     }
-    let value = |name: &str| {
-        let found = tags.clone().flatten().find(|(tag, _)| tag.eq_ignore_ascii_case(name));
-        found.map(|(_, value)| value.to_ascii_lowercase())
-    };
-    let policy = |name: &str, default: Policy| match value(name).as_deref() {
-        None => default,
-        Some("none") => Policy::None,
-        Some("quarantine") => Policy::Quarantine,
-        Some("reject") => Policy::Reject,
-        Some(_) => Policy::Unspecified,
-    };
-    let alignment = |name: &str| match value(name).as_deref() {
-        Some("s") => Alignment::Strict,
-        _ => Alignment::Relaxed,
-    };
-    let p = policy("p", Policy::Unspecified);
-    let sp = policy("sp", p);
-    let np = policy("np", sp);
-    let rua = value("rua").unwrap_or_default();
-    let rua = rua.split(',').map(str::trim).filter(|uri| is_uri(uri));
-    Some(Dmarc {
-        v: Version::V1,
-        // With an invalid policy, mail-auth applies `p=none` if there is a reporting URI, and no
-        // DMARC otherwise (RFC 9989 §4.10.1).
-        p: if [sp, np].contains(&Policy::Unspecified) { Policy::Unspecified } else { p },
-        sp,
-        np,
-        adkim: alignment("adkim"),
-        aspf: alignment("aspf"),
-        psd: match value("psd").as_deref() {
-            Some("y") => Psd::Yes,
-            Some("n") => Psd::No,
-            _ => Psd::Default,
-        },
-        // `t=y` replaces `pct=0`, which many domains still publish (RFC 9989 §A.6).
-        t: value("t").as_deref() == Some("y") || value("pct").is_some_and(|pct| pct.parse() == Ok(0_u8)),
-        rua: rua.map(|uri| URI { uri: uri.to_owned(), max_size: 0 }).collect(),
-        // Failure reports are not sent.
-        ruf: Vec::new(),
-        fo: Report::All,
-    })
+    let mut names = HashSet::new();
+    tags.retain(|tag| {
+        tag.split_once('=').is_none_or(|(name, _)| names.insert(name.trim().to_ascii_lowercase()))
+    });
+    tags.join(";").into_bytes()
 }
 
-/// Checks for a scheme and a non-empty remainder (RFC 3986 §3).
-fn is_uri(text: &str) -> bool {
-    text.split_once(':').is_some_and(|(scheme, rest)| {
-        scheme.starts_with(|c: char| c.is_ascii_alphabetic())
-            && scheme.chars().all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c))
-            && !rest.is_empty()
-            && rest.chars().all(|c| c.is_ascii_graphic())
-    })
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use mail_auth::dmarc::Policy;
+
+    #[test]
+    fn pct_0_means_testing_and_a_repeated_tag_keeps_the_policy() {
+        let read = |text: &str| match select_dmarc(&[text.into()]) {
+            TxtRecord::Dmarc(record) => Some((record.p, record.t)),
+            _ => None,
+        };
+        assert_eq!(read("v=DMARC1; p=reject; t=n; PCT = 0"), Some((Policy::Reject, true)));
+        assert_eq!(read("v=DMARC1; p=reject; pct=50; P=none;"), Some((Policy::Reject, false)));
+        assert_eq!(read("pct=0; v=DMARC1; p=reject"), None);
+    }
 }

@@ -273,10 +273,11 @@ impl Examiner<'_, '_> {
         // Office documents are zip files of many harmless parts.
         let is_package = archive.index_for_name("[Content_Types].xml").is_some() && !is_named_zip;
         let is_wrapper =
-            archive.file_names().filter(|name| !name.ends_with('/')).count() <= WRAPPER_FILES_MAX;
+            archive.file_names_raw().filter(|name| !name.ends_with(b"/")).count() <= WRAPPER_FILES_MAX;
         for index in 0..if is_package { 0 } else { archive.len().min(self.budget.entries) } {
             self.budget.entries = self.budget.entries.saturating_sub(1);
-            let inner_name = archive.name_for_index(index).unwrap_or_default().to_owned();
+            let inner_name =
+                archive.name_for_index(index).and_then(Result::ok).unwrap_or_default().into_owned();
             let is_encrypted = archive.by_index_raw(index).is_ok_and(|entry| entry.encrypted());
             self.report.add_if(is_encrypted, Check::FileEncrypted, name);
             let inner = archive.by_index(index).map(|entry| self.inflate(entry)).unwrap_or_default();
@@ -290,7 +291,7 @@ impl Examiner<'_, '_> {
             && let Ok(Some(entry)) = zip::read::read_zipfile_from_stream(&mut data)
         {
             self.budget.entries -= 1;
-            let name = entry.name().to_owned();
+            let name = entry.name().unwrap_or_default().into_owned();
             let inner = self.inflate(entry);
             self.file(&name, &inner, depth + 1, false);
         }

@@ -42,7 +42,7 @@ impl Sender {
         let from = message.field("from").unwrap_or_default();
         let author = message.authors().first().map_or("", String::as_str);
         let (local, domain) = author.rsplit_once('@').unwrap_or_default();
-        let domain = mail_auth::common::to_a_label(domain.trim_end_matches('.')).into_owned();
+        let domain = crate::network::to_a_labels(domain.trim_end_matches('.')).into_owned();
         // Whatever is not the address is displayed, be it a phrase, a comment or a broken list.
         let pieces = from.split(['<', '>', '"', '(', ')']).map(str::trim);
         let pieces: Vec<&str> =

@@ -44,7 +44,8 @@ pub(super) fn perceptual_hash_of(image: &RgbaImage) -> Option<u64> {
     let laid = (WIDENING * (unevenness(&points) - EVEN * usual)).max(usual * f32::EPSILON);
     let mut of_rows = [0.0; SIDE];
     let mut of_columns = [0.0; SIDE];
-    for (row, of_row) in points.chunks_exact(SIDE).zip(&mut of_rows) {
+    let (point_rows, _) = points.as_chunks::<SIDE>();
+    for (row, of_row) in point_rows.iter().zip(&mut of_rows) {
         for (point, of_column) in row.iter().zip(&mut of_columns) {
             let ink = (point.abs() - NOISE * usual).max(0.0) + laid;
             *of_row += ink;
@@ -55,7 +56,7 @@ pub(super) fn perceptual_hash_of(image: &RgbaImage) -> Option<u64> {
     let across = waves(&of_columns)?;
     let mut levels = Vec::with_capacity(down.len() * across.len());
     for across in &across {
-        let rows: Vec<f32> = points.chunks_exact(SIDE).map(|row| product(row, across)).collect();
+        let rows: Vec<f32> = point_rows.iter().map(|row| product(row, across)).collect();
         levels.extend(down.iter().map(|down| product(&rows, down)));
     }
     let middle = median(&levels)?;

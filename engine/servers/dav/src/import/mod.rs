@@ -193,8 +193,7 @@ impl Run {
         let user = User::server(self.account);
         let job = Job::Task(Task::Import(step));
         let answer = self.wait(async move { Box::pin(dav.run(user.into(), job, None)).await })?;
-        let error =
-            Some(&answer.body).filter(|_| answer.status != 200).and_then(|body| Element::parse(body).ok());
+        let error = if answer.status == 200 { None } else { Element::parse(&answer.body).ok() };
         match error.as_ref().and_then(|error| error.child(DAV, "responsedescription")) {
             Some(description) => Err(Error::http(answer.status, description.text.as_str())),
             None => answer.into_record(),

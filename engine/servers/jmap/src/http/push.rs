@@ -17,7 +17,6 @@ use estafette_jmap::{Error, Id, Problem};
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::{AccountWatch, MailStore};
 use serde_json::json;
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
@@ -129,7 +128,7 @@ impl Jmap {
         let stream = futures_util::stream::unfold(events, move |mut events| {
             let executor = jmap.executor.clone();
             let claimant = jmap.mail.peers().claimant(user.account);
-            let next = async move { events.next().await.map(|event| (Ok::<_, Infallible>(event), events)) };
+            let next = async move { events.next().await.map(|event| (Ok::<_, !>(event), events)) };
             async move { executor.run(claimant, Box::pin(next)).await.ok().flatten() }
         });
         let headers = [(header::CONTENT_TYPE, "text/event-stream"), (header::CACHE_CONTROL, "no-store")];

@@ -165,7 +165,7 @@ impl Pipeline<'_> {
         let body_max_bytes = self.inbound.settings.max_message_size.as_usize();
         let mut client = Client::new(transaction, draft.header.clone(), body_max_bytes);
         let store = draft.is_spooled.then(|| self.inbound.mail.store());
-        let dialogue = converse(&milter.address, &mut client, &draft.body, store);
+        let dialogue = Box::pin(converse(&milter.address, &mut client, &draft.body, store));
         let answer = tokio::time::timeout(milter.timeout.get(), dialogue).await;
         let (verdict, body) =
             answer.map_err(|_| Failure::Milter(format!("timeout after {}", milter.timeout)))??;

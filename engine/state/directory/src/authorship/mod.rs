@@ -86,7 +86,7 @@ impl Authors {
 }
 
 fn digest(value: &impl Encode<()>) -> u64 {
-    let digest = ring::digest::digest(&ring::digest::SHA256, &estafette_record::encode(value));
+    let digest = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, &estafette_record::encode(value));
     digest.as_ref().first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes))
 }
 

@@ -55,7 +55,9 @@ pub(super) fn fingerprint(alias: &Alias) -> Digest {
     let recipient = |to: &Destination| to.target().map_or_else(|| encode(to), |node| encode(&node));
     let mut bytes = encode(&alias.options);
     bytes.extend(alias.destinations.iter().flat_map(recipient));
-    Digest(ring::digest::digest(&ring::digest::SHA256, &bytes).as_ref().try_into().unwrap_or_default())
+    Digest(
+        aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, &bytes).as_ref().try_into().unwrap_or_default(),
+    )
 }
 
 impl Key for LocalName {

@@ -96,7 +96,7 @@ impl ClaimChange {
 }
 
 fn sha256(bytes: &[u8]) -> [u8; 32] {
-    ring::digest::digest(&ring::digest::SHA256, bytes).as_ref().try_into().unwrap_or_default()
+    aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, bytes).as_ref().try_into().unwrap_or_default()
 }
 
 /// The key of a name in the table of disputed names. It is a digest, because it outlasts an erasure.

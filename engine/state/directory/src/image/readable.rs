@@ -14,8 +14,8 @@ use crate::policy::filter_lists::PolicyView;
 use crate::policy::sending::SendingLimit;
 use crate::store::table::Owner;
 use crate::store::tables::{Directory, Record};
+use aws_lc_rs::digest::{SHA256, digest};
 use estafette_types::AccountId;
-use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 

@@ -32,7 +32,7 @@ pub(crate) struct Tombstone {
 }
 
 fn digest(key: impl Encode<()>) -> u64 {
-    let digest = ring::digest::digest(&ring::digest::SHA256, &encode(&key));
+    let digest = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, &encode(&key));
     digest.as_ref().first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes))
 }
 

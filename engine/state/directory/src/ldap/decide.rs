@@ -31,7 +31,8 @@ pub(super) fn merged(old: &[AccountAddress], supplied: &[String], new: &[LocalPa
 }
 
 fn audited(settings: &LdapSettings) -> [(&'static str, String); 14] {
-    let authorities = ring::digest::digest(&ring::digest::SHA256, settings.ca_certificate.as_bytes());
+    let authorities =
+        aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, settings.ca_certificate.as_bytes());
     let authorities = authorities.as_ref().first_chunk().filter(|_| !settings.ca_certificate.is_empty());
     [
         ("preset", settings.preset.to_string()),

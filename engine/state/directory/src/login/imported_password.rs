@@ -4,10 +4,10 @@
 //! A password is taken as its UTF-8 bytes, without normalization, as Dovecot takes it.
 
 use argon2::{Argon2, PasswordVerifier};
+use aws_lc_rs::{digest, hmac, pbkdf2};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use md5::{Digest, Md5};
-use ring::{digest, hmac, pbkdf2};
 use std::num::NonZeroU32;
 
 /// The longest hash, with its scheme.

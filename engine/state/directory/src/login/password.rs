@@ -6,7 +6,8 @@
 
 use crate::login::imported_password::Imported;
 pub use crate::login::imported_password::{ImportedPasswordError, check_imported};
-use argon2::password_hash::{Output, PasswordHasher, SaltString};
+use argon2::password_hash::PasswordHasher;
+use argon2::password_hash::phc::Output;
 use argon2::{Algorithm, Argon2, Block, Params, Version};
 use crossbeam_queue::ArrayQueue;
 use estafette_record::{Decode, DecodeError, Decoder, Encode, EncodeResult, Encoder, Write};
@@ -308,8 +309,9 @@ impl Hasher {
         }
         let mut salt = [0; 16];
         getrandom::fill(&mut salt).map_err(HashError::Random)?;
-        let salt = SaltString::encode_b64(&salt).map_err(HashError::Hash)?;
-        let hash = self.argon2.hash_password(prepare(password).as_bytes(), &salt).map_err(HashError::Hash)?;
+        let prepared = prepare(password);
+        let hash =
+            self.argon2.hash_password_with_salt(prepared.as_bytes(), &salt).map_err(HashError::Hash)?;
         Ok(PasswordHash::new(&hash.to_string()))
     }
 
@@ -375,26 +377,25 @@ impl Hasher {
     /// Recomputes the hash in a pooled buffer; `None` if the hash cannot be parsed.
     fn is_of(&self, hash: &PasswordHash, password: &[u8]) -> Option<bool> {
         let parsed = argon2::PasswordHash::new(hash.as_str()).ok()?;
-        let algorithm = Algorithm::try_from(parsed.algorithm).ok()?;
+        let algorithm = Algorithm::try_from(parsed.algorithm.as_str()).ok()?;
         let version = parsed.version.map_or(Ok(Version::V0x13), Version::try_from).ok()?;
         let params = Params::try_from(&parsed).ok()?;
         let expected = parsed.hash?;
-        let mut salt = [0; 64];
-        let salt = parsed.salt?.decode_b64(&mut salt).ok()?;
+        let salt = parsed.salt?;
+        let mut computed = vec![0; expected.len()];
         let blocks = params.block_count();
         let mut memory = self.buffers.pop().unwrap_or_default();
         memory.resize(memory.len().max(blocks), Block::new());
         let argon2 = Argon2::new(algorithm, version, params);
-        let computed = Output::init_with(expected.len(), |out| {
-            let room = memory.get_mut(..blocks).unwrap_or_default();
-            Ok(argon2.hash_password_into_with_memory(password, salt, out, room)?)
-        });
+        let room = memory.get_mut(..blocks).unwrap_or_default();
+        let result = argon2.hash_password_into_with_memory(password, &salt, &mut computed, room);
         // A buffer is freed if it grew for a hash with larger parameters, or if the pool is full.
         if memory.len() <= self.argon2.params().block_count() {
             drop(self.buffers.push(memory));
         }
+        result.ok()?;
         // Compares in constant time.
-        Some(computed.ok()? == expected)
+        Some(Output::new(&computed).ok()? == expected)
     }
 }
 

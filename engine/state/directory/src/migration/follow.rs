@@ -18,7 +18,7 @@ use estafette_types::{Address, DomainId, LocalPart};
 
 /// The key of a retired login name. It holds a hash, because it outlasts the erasure of the account.
 fn retired(domain: DomainId, local: &LocalPart) -> LocalName {
-    let digest = ring::digest::digest(&ring::digest::SHA256, local.folded().as_bytes());
+    let digest = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, local.folded().as_bytes());
     (domain, hex::encode(digest))
 }
 

@@ -20,7 +20,6 @@ use crate::read;
 use crate::rows::{MessageState, NameRow};
 use crate::watch::{EMAIL_BATCH, Notification};
 use estafette_types::{EmailId, MailboxId, MailboxName, ThreadId, Uid};
-use smallvec::smallvec;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -129,7 +128,7 @@ impl Applier<'_> {
         if self.thread_size(thread)? == 0 {
             // The thread gets the entry that it would have had before this command.
             let first = EmailId(thread.0);
-            let mut row = ThreadRow { emails: smallvec![first], ..ThreadRow::default() };
+            let mut row = ThreadRow { emails: [first].into(), ..ThreadRow::default() };
             let presence = Presence::of(self.pending.email_pages.get(&*self.tx, first.0)?);
             for mailbox in presence.mailboxes {
                 row.count(mailbox, presence.is_unread, 1);

@@ -5,12 +5,11 @@ use crate::codec::date::DateTime;
 use crate::session::{Flags, SearchSubject};
 use estafette_mime::{Envelope, HeaderBlock, decode_words, fields};
 use estafette_types::{EmailId, ModSeq, ThreadId, Uid};
-use std::convert::Infallible;
 
 pub(super) struct Subject<'a>(pub(super) Uid, pub(super) &'a Mail);
 
 impl SearchSubject for Subject<'_> {
-    type Error = Infallible;
+    type Error = !;
     fn uid(&self) -> Uid {
         self.0
     }
@@ -35,21 +34,21 @@ impl SearchSubject for Subject<'_> {
     fn thread_id(&self) -> ThreadId {
         ThreadId(self.1.email_id.0)
     }
-    fn sent_day(&mut self) -> Result<Option<i64>, Infallible> {
+    fn sent_day(&mut self) -> Result<Option<i64>, !> {
         Ok(None)
     }
-    fn header(&mut self, name: &str, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Infallible> {
+    fn header(&mut self, name: &str, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, !> {
         let HeaderBlock::Kept(block) = self.1.structure.header() else { return Ok(false) };
         Ok(fields(block).filter(|one| one.is(name)).any(|one| found(&decode_words(one.value(), 10_000))))
     }
-    fn envelope(&mut self, found: &mut dyn FnMut(&Envelope) -> bool) -> Result<bool, Infallible> {
+    fn envelope(&mut self, found: &mut dyn FnMut(&Envelope) -> bool) -> Result<bool, !> {
         Ok(self.1.structure.envelope().is_some_and(found))
     }
-    fn headers(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Infallible> {
+    fn headers(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, !> {
         let HeaderBlock::Kept(block) = self.1.structure.header() else { return Ok(false) };
         Ok(found(&String::from_utf8_lossy(block)))
     }
-    fn body(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Infallible> {
+    fn body(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, !> {
         Ok(found(&String::from_utf8_lossy(&self.1.body)))
     }
 }

@@ -217,7 +217,7 @@ impl Draft<'_> {
                     alias.destinations.push(to);
                 }
             }
-            first = first.or(Some(CatchAll::Alias(alias.id)).filter(|_| *enabled));
+            first = first.or(enabled.then_some(CatchAll::Alias(alias.id)));
             self.put(alias);
         }
         self.check_growth(domain, Usage::default(), added)?;

@@ -14,7 +14,13 @@ const ACME = [
   'acme.eab_key',
 ];
 const ANTIVIRUS = ['filter.antivirus', 'filter.antivirus_defer'];
-const RELAY = ['relay.host', 'relay.tls', 'relay.verify_certificate', 'relay.username', 'relay.password'];
+const RELAY = [
+  'relay.host',
+  'relay.tls',
+  'relay.verify_certificate',
+  'relay.username',
+  'relay.password',
+];
 const DNS_UPDATE = [
   'dns_update.server',
   'dns_update.key_name',

@@ -136,4 +136,3 @@ audit-action-account-ldap-password = Password changed at the LDAP server
 audit-action-account-ldap-leave = Account left the LDAP directory
 audit-action-account-ldap-return = Account returned to the LDAP directory
 audit-action-account-ldap-release = LDAP account made local
-audit-field-source = Source

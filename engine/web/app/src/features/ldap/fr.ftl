@@ -136,4 +136,3 @@ audit-action-account-ldap-password = Mot de passe changé sur le serveur LDAP
 audit-action-account-ldap-leave = Compte sorti de l’annuaire LDAP
 audit-action-account-ldap-return = Compte revenu dans l’annuaire LDAP
 audit-action-account-ldap-release = Compte LDAP devenu local
-audit-field-source = Source
