@@ -94,6 +94,10 @@ async fn run(backups: Arc<Backups>, state: &mut State) -> JobResult {
         (result, plan)
     };
     let (result, plan) = tokio::task::spawn_blocking(work).await?;
+    // The step fails if the restore ends meanwhile.
+    if !backups.live.mail.is_being_restored() {
+        return Ok(Pause(Duration::ZERO));
+    }
     let error = result.as_ref().err().map(Error::to_string);
     let report = plan.as_ref().map(|plan| plan.report.clone()).unwrap_or_default();
     publish(&backups, wire::NodeRestore { error, ..report });

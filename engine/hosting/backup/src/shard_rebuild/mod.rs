@@ -22,6 +22,7 @@ use estafette_directory::{Change, ShardChange};
 use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
 use estafette_node::{AsJson, Channel, PeerCall};
 use estafette_types::ShardId;
+use futures_util::{StreamExt as _, stream};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -128,37 +129,40 @@ async fn run(backups: Arc<Backups>) -> JobResult {
     if is_placed == Some(false) {
         return Ok(Pause(RESTORE_POLL_INTERVAL));
     }
-    let mut result = Ok(Done);
-    for shard in shards {
-        let state = mail.directory().read().shard_state(shard);
-        let Some(rebuild) = state.rebuild.filter(|rebuild| rebuild.node == mail.peers().id()) else {
-            // Another node has taken over, or the failure has passed.
-            backups.rebuilds.lock().entry(shard).and_modify(|report| report.error = None);
-            continue;
-        };
-        // The controller closes the replica of the former group first.
-        if mail.shards().is_open(shard) {
-            continue;
-        }
-        let generation = state.generation;
-        let progress = Progress::default();
-        backups
-            .rebuilds
-            .lock()
-            .insert(shard, Report { generation, progress: Arc::clone(&progress), error: None });
-        let seed =
-            seed::Seed { backups: Arc::clone(&backups), shard, generation, source: rebuild.source, progress };
-        match tokio::task::spawn_blocking(move || seed.run()).await? {
-            Ok(()) => tracing::info!(%shard, "shard rebuilt"),
-            Err(error) => {
-                backups
-                    .rebuilds
-                    .lock()
-                    .entry(shard)
-                    .and_modify(|report| report.error = Some(error.to_string()));
-                result = Err(format!("shard {shard}: {error}").into());
-            }
-        }
+    // All users wait for a restore, whereas a rebuild must leave room for the shards that serve.
+    let at_once = if is_placed.is_some() { crate::run::threads() } else { 1 };
+    let attempts = stream::iter(shards).map(|shard| attempt(Arc::clone(&backups), shard));
+    let results: Vec<JobResult> = attempts.buffer_unordered(at_once).collect().await;
+    results.into_iter().find(Result::is_err).unwrap_or(Ok(Done))
+}
+
+/// Makes the first replica of `shard`, if the directory assigns that to this node.
+async fn attempt(backups: Arc<Backups>, shard: ShardId) -> JobResult {
+    let mail = &backups.live.mail;
+    let state = mail.directory().read().shard_state(shard);
+    let set_error =
+        |error| drop(backups.rebuilds.lock().entry(shard).and_modify(|report| report.error = error));
+    let Some(rebuild) = state.rebuild.filter(|rebuild| rebuild.node == mail.peers().id()) else {
+        // Another node has taken over, or the failure has passed.
+        set_error(None);
+        return Ok(Done);
+    };
+    // The controller closes the replica of the former group first.
+    if mail.shards().is_open(shard) {
+        return Ok(Done);
     }
-    result
+    let generation = state.generation;
+    let progress = Progress::default();
+    backups
+        .rebuilds
+        .lock()
+        .insert(shard, Report { generation, progress: Arc::clone(&progress), error: None });
+    let seed =
+        seed::Seed { backups: Arc::clone(&backups), shard, generation, source: rebuild.source, progress };
+    if let Err(error) = tokio::task::spawn_blocking(move || seed.run()).await? {
+        set_error(Some(error.to_string()));
+        return Err(format!("shard {shard}: {error}").into());
+    }
+    tracing::info!(%shard, "shard rebuilt");
+    Ok(Done)
 }
