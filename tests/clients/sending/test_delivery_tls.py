@@ -336,8 +336,15 @@ def test_odd_certificates_serve_for_opportunistic_tls_and_dane(internet, node, t
     assert arrival(receiver, send(node, domain)).tls and arrival(receiver, send(node, f"dane.{domain}")).tls
 
 
-@pytest.mark.parametrize("name, key", [("cbc", "ec -pkeyopt ec_paramgen_curve:P-256"), ("rsa1024", "rsa:1024"),
-                                       ("p521", "ec -pkeyopt ec_paramgen_curve:P-521")])
+@needs("openssl")
+def test_a_p521_key_serves_for_dane(internet, node, tmp_path):
+    context, tlsa = openssl_certificate(tmp_path, "ec -pkeyopt ec_paramgen_curve:P-521")
+    receiver = internet.receiver(context)
+    internet.zone("p521.test", f"@ A {receiver.address}\n_25._tcp TLSA {tlsa}")
+    assert arrival(receiver, send(node, "p521.test")).tls
+
+
+@pytest.mark.parametrize("name, key", [("cbc", "ec -pkeyopt ec_paramgen_curve:P-256"), ("rsa1024", "rsa:1024")])
 @needs("openssl")
 def test_a_failed_handshake_falls_back_to_plaintext_only_without_a_policy(internet, node, tmp_path, name, key):
     context, tlsa = openssl_certificate(tmp_path, key)

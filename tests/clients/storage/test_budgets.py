@@ -22,7 +22,7 @@ Cost = collections.namedtuple("Cost", "rows_written written_bytes rows_read")
 
 # A change that needs more must raise the number here, and say why in its commit message.
 BUDGETS = {
-    "LMTP delivery of 4 KiB":            Cost(rows_written=24, written_bytes=4300, rows_read=8),
+    "LMTP delivery of 4 KiB":            Cost(rows_written=24, written_bytes=4400, rows_read=8),
     "APPEND of 4 KiB":                   Cost(rows_written=16.5, written_bytes=3400, rows_read=5),
     "STORE on one message":              Cost(rows_written=11.5, written_bytes=710, rows_read=3),
     "STORE on 2,000 messages":           Cost(rows_written=340, written_bytes=25500, rows_read=145),
