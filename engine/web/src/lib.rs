@@ -67,6 +67,10 @@ const FRAME_HEADERS: [(&str, &str); 3] = [
     ("referrer-policy", "no-referrer"),
 ];
 
+/// The content codings of the assets, the smallest first, each with the suffix of its files. Browsers
+/// offer Brotli only on secure connections.
+const CODINGS: [(&str, &str); 2] = [("br", "br"), ("gzip", "gz")];
+
 // A debug build reads the pages from the source tree, and does not embed them.
 #[cfg(debug_assertions)]
 use rust_embed as _;
@@ -121,7 +125,7 @@ fn respond(
         return Some(frame());
     }
     let mut response = if let Some(name) = path.strip_prefix("assets/") {
-        asset(name, accepts_gzip(headers), read)?
+        asset(name, headers, read)?
     } else if let Some((name, media_type)) = ROOT_FILES.into_iter().find(|(name, _)| *name == path) {
         let content = read(name)?;
         let branded = (name == MANIFEST).then(|| look().manifest(&content)).flatten();
@@ -162,7 +166,7 @@ fn frame() -> Response {
     (FRAME_HEADERS, [(header::CONTENT_SECURITY_POLICY, policy)], page).into_response()
 }
 
-fn asset(name: &str, gzip: bool, read: impl Fn(&str) -> Option<Content>) -> Option<Response> {
+fn asset(name: &str, headers: &HeaderMap, read: impl Fn(&str) -> Option<Content>) -> Option<Response> {
     if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte)) {
         return None;
     }
@@ -172,13 +176,15 @@ fn asset(name: &str, gzip: bool, read: impl Fn(&str) -> Option<Content>) -> Opti
         "svg" => "image/svg+xml",
         _ => return None,
     };
-    let packed = if gzip { read(&format!("assets/{name}.gz")) } else { None };
-    let is_packed = packed.is_some();
+    let mut accepted = CODINGS.into_iter().filter(|(coding, _)| accepts(headers, coding));
+    let packed =
+        accepted.find_map(|(coding, suffix)| Some((coding, read(&format!("assets/{name}.{suffix}"))?)));
+    let (coding, packed) = packed.unzip();
     let content = packed.or_else(|| read(&format!("assets/{name}")))?;
     let mut response = file(content, media_type, IMMUTABLE);
     response.headers_mut().insert(header::VARY, HeaderValue::from_static("accept-encoding"));
-    if is_packed {
-        response.headers_mut().insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+    if let Some(coding) = coding {
+        response.headers_mut().insert(header::CONTENT_ENCODING, HeaderValue::from_static(coding));
     }
     Some(response)
 }
@@ -188,12 +194,12 @@ fn file(content: Content, media_type: &'static str, caching: &'static str) -> Re
         .into_response()
 }
 
-/// Whether `Accept-Encoding` names gzip with a weight above zero (RFC 9110 §12.5.3).
-fn accepts_gzip(headers: &HeaderMap) -> bool {
+/// Whether `Accept-Encoding` names `wanted` with a weight above zero (RFC 9110 §12.5.3).
+fn accepts(headers: &HeaderMap, wanted: &str) -> bool {
     let values = headers.get_all(header::ACCEPT_ENCODING).iter().filter_map(|value| value.to_str().ok());
     values.flat_map(|value| value.split(',')).any(|coding| {
         let (name, weight) = coding.split_once(';').unwrap_or((coding, "1"));
-        name.trim().eq_ignore_ascii_case("gzip") && weight.contains(|digit| ('1'..='9').contains(&digit))
+        name.trim().eq_ignore_ascii_case(wanted) && weight.contains(|digit| ('1'..='9').contains(&digit))
     })
 }
 
@@ -224,11 +230,15 @@ mod tests {
 
     #[test]
     fn assets_are_compressed_for_those_who_accept_it() {
-        for (encodings, packed) in
-            [("br, GZIP", true), ("gzip;q=0.5", true), ("gzip; q=0.0", false), ("br", false)]
-        {
+        for (encodings, expected) in [
+            ("GZIP, br", Some("br")),
+            ("br;q=0, GZIP;q=0.5", Some("gzip")),
+            ("gzip; q=0.0", None),
+            ("zstd", None),
+        ] {
             let response = get("/assets/index-Ab_1.js", encodings).unwrap();
-            assert_eq!(response.headers().contains_key(header::CONTENT_ENCODING), packed, "{encodings}");
+            let coding = response.headers().get(header::CONTENT_ENCODING);
+            assert_eq!(coding.map(|coding| coding.to_str().unwrap()), expected, "{encodings}");
         }
     }
 

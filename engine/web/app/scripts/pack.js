@@ -1,9 +1,10 @@
-// Runs after `vite build`. Adds a gzip copy of each asset, which the server sends as it is,
-// writes the service worker, and fails if the first screen loads more script than its budget.
+// Runs after `vite build`. Adds a gzip and a Brotli copy of each asset, which the server sends as
+// they are, writes the service worker, and fails if the first screen loads more script than its
+// budget.
 
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { gzipSync } from 'node:zlib';
+import { brotliCompressSync, gzipSync } from 'node:zlib';
 
 const FIRST_SCREEN_MAX_BYTES = 200_000;
 // A lower memLevel makes shorter blocks, each with its own codes. That suits a bundle of many modules.
@@ -11,8 +12,12 @@ const GZIP_OPTIONS = { level: 9, memLevel: 6 };
 
 const dist = new URL('../dist/', import.meta.url);
 const sizes = new Map();
-for (const name of readdirSync(new URL('assets', dist)).filter((file) => !file.endsWith('.gz'))) {
-  const packed = gzipSync(readFileSync(new URL(`assets/${name}`, dist)), GZIP_OPTIONS);
+for (const name of readdirSync(new URL('assets', dist)).filter(
+  (file) => !/\.(gz|br)$/.test(file),
+)) {
+  const content = readFileSync(new URL(`assets/${name}`, dist));
+  writeFileSync(new URL(`assets/${name}.br`, dist), brotliCompressSync(content));
+  const packed = gzipSync(content, GZIP_OPTIONS);
   writeFileSync(new URL(`assets/${name}.gz`, dist), packed);
   sizes.set(`assets/${name}`, packed.length);
 }
