@@ -166,6 +166,8 @@ pub async fn one_of(store: Store, settings: Settings, machine: Counter) -> (Stor
     let node = Node::start(store.clone(), NodeId(1), settings).unwrap();
     let group = node.open(GroupId::shard(0), Box::new(machine)).await.unwrap();
     group.ready().await.unwrap();
+    // The cached leader lags slightly, and `queued` polls a proposal only once.
+    until("the node knows that it leads", || group.is_leader()).await;
     (store, node, group)
 }
 

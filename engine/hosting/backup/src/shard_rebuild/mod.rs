@@ -140,8 +140,9 @@ async fn run(backups: Arc<Backups>) -> JobResult {
 async fn attempt(backups: Arc<Backups>, shard: ShardId) -> JobResult {
     let mail = &backups.live.mail;
     let state = mail.directory().read().shard_state(shard);
-    let set_error =
-        |error| drop(backups.rebuilds.lock().entry(shard).and_modify(|report| report.error = error));
+    let set_error = |error| {
+        backups.rebuilds.lock().entry(shard).and_modify(|report| report.error = error);
+    };
     let Some(rebuild) = state.rebuild.filter(|rebuild| rebuild.node == mail.peers().id()) else {
         // Another node has taken over, or the failure has passed.
         set_error(None);
