@@ -323,16 +323,7 @@ async fn a_half_closed_client_gets_its_responses(io: Io) {
 }
 
 fn connector(server: &Server) -> tokio_rustls::TlsConnector {
-    use rustls_pki_types::pem::PemObject;
-    let authority = server._folder.path().join("ca.pem");
-    let mut roots = rustls::RootCertStore::empty();
-    roots.add(rustls_pki_types::CertificateDer::from_pem_file(authority).unwrap()).unwrap();
-    let provider = rustls::crypto::aws_lc_rs::default_provider();
-    let config = rustls::ClientConfig::builder_with_provider(provider.into())
-        .with_safe_default_protocol_versions()
-        .unwrap()
-        .with_root_certificates(roots)
-        .with_no_client_auth();
+    let config = crate::tls_client::config(server._folder.path(), rustls::DEFAULT_VERSIONS);
     tokio_rustls::TlsConnector::from(Arc::new(config))
 }
 

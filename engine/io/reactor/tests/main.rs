@@ -6,3 +6,4 @@ mod both;
 mod echo;
 mod proxy;
 mod resumption;
+mod tls_client;

@@ -217,16 +217,7 @@ impl Server {
     }
 
     async fn secured(&self) -> tokio_rustls::client::TlsStream<TcpStream> {
-        use rustls_pki_types::pem::PemObject;
-        let authority = self.folder.path().join("ca.pem");
-        let mut roots = rustls::RootCertStore::empty();
-        roots.add(rustls_pki_types::CertificateDer::from_pem_file(authority).unwrap()).unwrap();
-        let provider = rustls::crypto::aws_lc_rs::default_provider();
-        let config = rustls::ClientConfig::builder_with_provider(provider.into())
-            .with_safe_default_protocol_versions()
-            .unwrap()
-            .with_root_certificates(roots)
-            .with_no_client_auth();
+        let config = crate::tls_client::config(self.folder.path(), rustls::DEFAULT_VERSIONS);
         let connector = tokio_rustls::TlsConnector::from(Arc::new(config));
         connector.connect("localhost".try_into().unwrap(), self.client().await).await.unwrap()
     }

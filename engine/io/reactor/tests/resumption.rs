@@ -1,13 +1,10 @@
 //! Tests of TLS session resumption, across listeners and certificate changes.
 #![allow(missing_docs, clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing)]
 
+use crate::tls_client;
 use estafette_reactor::tls::{CertificateFiles, Certificates, self_signed};
 use rustls::client::{Resumption, Tls12Resumption};
-use rustls::{
-    ClientConfig, ClientConnection, HandshakeKind, RootCertStore, ServerConnection, SupportedProtocolVersion,
-};
-use rustls_pki_types::CertificateDer;
-use rustls_pki_types::pem::PemObject;
+use rustls::{ClientConfig, ClientConnection, HandshakeKind, ServerConnection, SupportedProtocolVersion};
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;
@@ -24,17 +21,6 @@ fn certificates(folder: &Path) -> (Arc<Certificates>, CertificateFiles) {
             .unwrap();
     let files = CertificateFiles { opened_key: None, ..files };
     (Certificates::load(vec![files.clone()], None).unwrap(), files)
-}
-
-/// Returns a client that trusts the CA in `folder`, and caches its sessions.
-fn client(folder: &Path, version: &'static SupportedProtocolVersion) -> ClientConfig {
-    let mut roots = RootCertStore::empty();
-    roots.add(CertificateDer::from_pem_file(folder.join("ca.pem")).unwrap()).unwrap();
-    ClientConfig::builder_with_provider(rustls::crypto::aws_lc_rs::default_provider().into())
-        .with_protocol_versions(&[version])
-        .unwrap()
-        .with_root_certificates(roots)
-        .with_no_client_auth()
 }
 
 /// Exchanges TLS records until neither side has more to send.
@@ -83,7 +69,7 @@ fn a_session_resumes_on_any_listener() {
     for version in [TLS12, TLS13] {
         let folder = tempfile::tempdir().unwrap();
         let (certificates, _) = certificates(folder.path());
-        let config = Arc::new(client(folder.path(), version));
+        let config = Arc::new(tls_client::config(folder.path(), &[version]));
         let one = certificates.acceptor();
         let another = certificates.acceptor();
         let name = "mail.example.org";
@@ -91,7 +77,7 @@ fn a_session_resumes_on_any_listener() {
         for acceptor in [&one, &another, &one] {
             assert_eq!(connect(&config, acceptor, name), Ok(HandshakeKind::Resumed), "{version:?}");
         }
-        let stranger = Arc::new(client(folder.path(), version));
+        let stranger = Arc::new(tls_client::config(folder.path(), &[version]));
         assert_eq!(connect(&stranger, &one, name), Ok(HandshakeKind::Full), "{version:?}");
     }
 }
@@ -101,7 +87,7 @@ fn a_session_resumes_on_any_listener() {
 fn a_client_without_tickets_resumes_by_session_id() {
     let folder = tempfile::tempdir().unwrap();
     let (certificates, _) = certificates(folder.path());
-    let mut config = client(folder.path(), TLS12);
+    let mut config = tls_client::config(folder.path(), &[TLS12]);
     config.resumption = Resumption::in_memory_sessions(8).tls12_resumption(Tls12Resumption::SessionIdOnly);
     let config = Arc::new(config);
     for kind in [HandshakeKind::Full, HandshakeKind::Resumed, HandshakeKind::Resumed] {
@@ -114,7 +100,7 @@ fn a_ticket_is_of_no_use_to_another_process() {
     for version in [TLS12, TLS13] {
         let folder = tempfile::tempdir().unwrap();
         let (certificates, files) = certificates(folder.path());
-        let config = Arc::new(client(folder.path(), version));
+        let config = Arc::new(tls_client::config(folder.path(), &[version]));
         let other = Certificates::load(vec![files], None).unwrap();
         for acceptor in [certificates.acceptor(), other.acceptor()] {
             let kind = connect(&config, &acceptor, "mail.example.org");
@@ -130,7 +116,7 @@ fn tickets_outlive_the_certificate() {
         let new = tempfile::tempdir().unwrap();
         let (certificates, files) = certificates(old.path());
         let name = "mail.example.org";
-        let config = Arc::new(client(old.path(), version));
+        let config = Arc::new(tls_client::config(old.path(), &[version]));
         let acceptor = certificates.acceptor();
         assert_eq!(connect(&config, &acceptor, name), Ok(HandshakeKind::Full), "{version:?}");
         let (next, _) = self_signed(new.path(), &[name.to_owned()], |key| key, Some).unwrap();
@@ -141,9 +127,9 @@ fn tickets_outlive_the_certificate() {
         }
         assert!(certificates.reload());
         assert_eq!(connect(&config, &acceptor, name), Ok(HandshakeKind::Resumed), "{version:?}");
-        let newcomer = Arc::new(client(new.path(), version));
+        let newcomer = Arc::new(tls_client::config(new.path(), &[version]));
         assert_eq!(connect(&newcomer, &acceptor, name), Ok(HandshakeKind::Full), "the new one is served");
-        let stranger = Arc::new(client(old.path(), version));
+        let stranger = Arc::new(tls_client::config(old.path(), &[version]));
         assert!(connect(&stranger, &acceptor, name).is_err(), "and the old one is not: {version:?}");
     }
 }
