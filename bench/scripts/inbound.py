@@ -11,6 +11,7 @@ import random
 import re
 import socket
 import subprocess
+import tempfile
 import time
 
 import network
@@ -85,20 +86,42 @@ def sender(number):
     return f"sender{number}.test", f"198.18.{number % 250}.{1 + number // 250}"
 
 
-@contextlib.contextmanager
 def name_server(dkim_key=None):
     """Serves the records of the senders. `dkim_key` is their public key, in DER."""
     records = []
     for domain, client in map(sender, range(SENDERS)):
-        records += [f"--host-record=mail.{domain},{client}", f"--mx-host={domain},mail.{domain}", f"--txt-record={domain},v=spf1 ip4:{client} -all"]
+        records += [f"host-record=mail.{domain},{client}", f"mx-host={domain},mail.{domain}", f"txt-record={domain},v=spf1 ip4:{client} -all"]
         if dkim_key:
-            records.append(f"--txt-record=key._domainkey.{domain},v=DKIM1;p={base64.b64encode(dkim_key).decode()}")
-    with subprocess.Popen(["dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-hosts", "--no-resolv", "--local=/#/",
-                           "--local-ttl=3600", f"--listen-address={network.NAME_SERVER}", "--bind-interfaces", *records]) as process:
-        try:
-            yield
-        finally:
-            process.terminate()
+            records.append(key_record(domain, dkim_key))
+    return serving(records)
+
+
+def key_record(domain, dkim_key):
+    return f"txt-record=key._domainkey.{domain},v=DKIM1;p={base64.b64encode(dkim_key).decode()}"
+
+
+@contextlib.contextmanager
+def serving(records):
+    """Runs dnsmasq with these lines of its configuration. No other name exists."""
+    with tempfile.NamedTemporaryFile("w") as file:
+        print(*records, sep="\n", file=file, flush=True)
+        with subprocess.Popen(["dnsmasq", "--keep-in-foreground", f"--conf-file={file.name}", "--no-hosts", "--no-resolv", "--local=/#/",
+                               "--local-ttl=3600", f"--listen-address={network.NAME_SERVER}", "--bind-interfaces"]) as process:
+            try:
+                yield
+            finally:
+                process.terminate()
+
+
+def new_dkim_key():
+    """Returns the function that `signed` needs, and the public key in DER. It needs python3-cryptography."""
+    # The benchmark has installed the package by now.
+    from cryptography.hazmat.primitives import hashes, serialization
+    from cryptography.hazmat.primitives.asymmetric import padding, rsa
+
+    key = rsa.generate_private_key(65537, 2048)
+    public = key.public_key().public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
+    return lambda text: key.sign(text, padding.PKCS1v15(), hashes.SHA256()), public
 
 
 def fields_of(message):
@@ -114,8 +137,8 @@ def can_be_signed(message):
             and bool(message.partition(b"\r\n\r\n")[2].strip()) and max(map(len, message.split(b"\r\n"))) <= LINE_BYTES_MAX)
 
 
-def signed(message, number, sign):
-    """Adds the DKIM signature of a sender, with relaxed canonicalization (RFC 6376). `sign` returns the
+def signed(message, domain, sign):
+    """Adds the DKIM signature of a domain, with relaxed canonicalization (RFC 6376). `sign` returns the
     RSA signature of bytes with SHA-256. The library dkimpy would take longer than the whole benchmark.
     """
     def collapsed(text):
@@ -123,9 +146,9 @@ def signed(message, number, sign):
 
     body = collapsed(message.partition(b"\r\n\r\n")[2]).replace(b" \r\n", b"\r\n").rstrip(b"\r\n") + b"\r\n"
     tags = b"v=1; a=rsa-sha256; c=relaxed/relaxed; d=%b; s=key; h=%b; bh=%b; b=" % (
-        sender(number)[0].encode(), b":".join(SIGNED_FIELDS), base64.b64encode(hashlib.sha256(body).digest()))
+        domain.encode(), b":".join(SIGNED_FIELDS), base64.b64encode(hashlib.sha256(body).digest()))
     values = dict(fields_of(message))
-    covered = b"".join(b"%b:%b\r\n" % (name, collapsed(values[name].replace(b"\r\n", b"")).strip(b" ")) for name in SIGNED_FIELDS)
+    covered = b"".join(b"%b:%b\r\n" % (name, collapsed(values[name].replace(b"\r\n", b"")).strip(b" ")) for name in SIGNED_FIELDS if name in values)
     return b"DKIM-Signature: %b%b\r\n%b" % (tags, base64.b64encode(sign(covered + b"dkim-signature:" + tags)), message)
 
 

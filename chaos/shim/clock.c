@@ -15,6 +15,10 @@
 #include <time.h>
 #include <unistd.h>
 
+/* A condition variable may use the monotonic clock, as those of jemalloc do. That clock counts from the
+   boot, so a deadline before the year 2001 belongs to it. */
+#define WALL_SECONDS_MIN 1000000000
+
 static const volatile int64_t *wrong_by;
 static int (*real_gettime)(clockid_t, struct timespec *);
 static int (*real_timedwait)(pthread_cond_t *, pthread_mutex_t *, const struct timespec *);
@@ -90,6 +94,8 @@ int pthread_cond_timedwait(pthread_cond_t *restrict condition, pthread_mutex_t *
                            const struct timespec *restrict until)
 {
     struct timespec moved = *until;
-    move(&moved, -offset_ns());
+    int64_t ns = offset_ns();
+    if (moved.tv_sec >= WALL_SECONDS_MIN)
+        move(&moved, -ns);
     return real_timedwait(condition, mutex, &moved);
 }

@@ -228,3 +228,27 @@ test('the release page speaks both languages, and reports wrong letters', async 
   await page.getByRole('heading', { name: 'Nothing to release' }).waitFor();
   await axe(page);
 });
+
+test('an owner sees what a release has decided for its sender, and undoes it', async () => {
+  const owner = await site.createAccount(`mover@${site.domain}`);
+  const home = `/accounts/${owner.username}`;
+  const sender = 'billing@verified.test';
+  await policy(home, { mode: 'quarantine', threshold: 6 });
+  await site.send({ to: owner.address, from: sender, subject: 'Your invoice', text: SPAM });
+  const page = await site.signIn(owner, `${home}/quarantine`);
+  await button(page, 'Your invoice').click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Release', exact: true }).click();
+  await waitFor('the decision', async () => {
+    const { items } = await site.api<{ items: object[] }>('GET', `${home}/filter/senders`);
+    return items.length === 1;
+  });
+
+  const phone = await site.signIn(owner, `${home}/spam?tab=decisions`, PHONE);
+  await phone.getByText(sender).waitFor();
+  await check(phone, 'decisions-phone');
+  await page.goto(`${home}/spam?tab=decisions`);
+  await page.getByRole('row', { name: /billing@verified\.test.*Inbox/ }).waitFor();
+  await check(page, 'decisions');
+  await button(page, `Undo for ${sender}`).click();
+  await page.getByText('No sender has been moved').waitFor();
+});

@@ -92,7 +92,7 @@ const EDGES: &[(&str, &str)] = &[
     (
         "delivery",
         "directory machine mailbox mailstore message message-log metrics mime model node queue raft sieve \
-        spam-checks srs storage types",
+        smtp spam-checks srs storage types",
     ),
     (
         "outbound",
@@ -101,8 +101,8 @@ const EDGES: &[(&str, &str)] = &[
     ),
     (
         "spam-filter",
-        "delivery directory egress mailbox mailfile mailstore message-log metrics mime model node queue \
-        raft record sieve smtp spam-checks storage types",
+        "delivery directory egress mailbox mailfile mailstore message message-log metrics mime model node \
+        queue raft record sieve smtp spam-checks storage types",
     ),
     (
         "dmarc-tlsrpt",

@@ -73,6 +73,11 @@ impl Digest {
         &self.header
     }
 
+    /// Replaces the header, with its empty line. The body is not hashed again.
+    pub fn set_header(&mut self, header: Vec<u8>) {
+        self.header = header;
+    }
+
     /// The SHA-256 hash of the canonical body, which `bh=` holds.
     pub fn body_hash(&self) -> &[u8] {
         &self.body_hash

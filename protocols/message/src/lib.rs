@@ -25,6 +25,7 @@ mod message;
 mod originator;
 mod part;
 pub mod preview;
+mod repeated;
 pub mod report;
 pub mod unwrap;
 
@@ -35,6 +36,7 @@ pub use link::{Link, LinkKind};
 pub use message::Message;
 pub use originator::originators;
 pub use part::{Attachment, HtmlAttachment, TextPart, display_name};
+pub use repeated::repeated_fields;
 
 /// The number of bytes that are read from the start of a message.
 pub const READ_MAX_BYTES: usize = 1024 * 1024;

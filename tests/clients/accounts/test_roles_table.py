@@ -16,7 +16,7 @@ from tenants import Tenant, call, console
 pytestmark = pytest.mark.tier("default", "any_driver", "slow")
 
 RIGHTS = ("accounts", "aliases", "filter", "quarantine", "log", "tickets")
-UNPREFIXED = ("/health/", "/metrics", "/release/")
+UNPREFIXED = ("/health/", "/metrics", "/release/", "/unsubscribe/")
 PLACEHOLDER = re.compile(r"\{(=?[\w.@-]+)\}")
 CREDENTIALS = re.compile("password|passkey|take-back|credential|second-factor|recovery|invitation|welcome|token|link|sign-in-|shared-sign-in|former-staff")
 CONTENT = re.compile(r"/(mailboxes|shares|messages|files|storage|mail-history|dav-import|quarantine/\{)")

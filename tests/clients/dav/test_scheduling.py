@@ -439,7 +439,8 @@ def test_the_schedule_tag_outlasts_answers_and_they_are_merged(server, tenant, a
     first = event("a", "SUMMARY:Tea", "RRULE:FREQ=DAILY;COUNT=2", *meeting(tenant.ann, tenant.bob, eve))
     tag, bobs = ann.put(url, first).headers["schedule-tag"], bob("GET", bob.calendar + "a.ics")
     answer(Dav(server, eve), eve, "ACCEPTED")
-    assert "ACCEPTED" in party(bob, bob.calendar + "a.ics", eve) and len(received(server, tenant.bob)) == 1
+    mail.wait_for(lambda: "ACCEPTED" in party(bob, bob.calendar + "a.ics", eve), "the answer in the copy of another attendee")
+    assert len(received(server, tenant.bob)) == 1
     declined = unfolded(bobs.text).replace("RRULE", "EXDATE:20900302T100000Z\r\nRRULE")
     bob.put(bob.calendar + "a.ics", declined, if_schedule_tag_match=bobs.headers["schedule-tag"])
     assert "ACCEPTED" in party(bob, bob.calendar + "a.ics", eve)

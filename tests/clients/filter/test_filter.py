@@ -241,7 +241,7 @@ def test_reports_ignore_the_text_that_the_filter_added(new_server):
 
     def is_known():
         send(node, node.accounts[4]["address"], *offer)
-        return "the same content from the same From address" in str(ask(node, "GET", "/traces?search=x@marked.test")["items"])
+        return "users reported a near-identical text" in str(ask(node, "GET", "/traces?search=x@marked.test")["items"])
     assert until(is_known)
 
 

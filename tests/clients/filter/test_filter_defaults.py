@@ -282,7 +282,7 @@ def test_a_good_reputation_takes_three_days(tmp_path, names):
         clock.advance(2)
         assert score() is None
         clock.advance(3.1)
-        assert score() == -1.5
+        assert score() == -2
     finally:
         node.stop()
 

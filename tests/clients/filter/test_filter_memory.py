@@ -32,7 +32,7 @@ def mark(node, person, change):
 def test_withdrawn_reports_stop_no_mail(new_server):
     """Regression: only the Bayes classifier forgot withdrawn reports."""
     node = new_server(accounts=4, config=CONFIG.replace("recipients = 5", "recipients = 50"))
-    *people, other = node.accounts
+    people, other = node.accounts[:2], node.accounts[3]
 
     def is_stopped():
         before = count(node, other, "Junk")

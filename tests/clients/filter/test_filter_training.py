@@ -9,6 +9,8 @@ import pytest
 
 import mail
 from backups import append
+from clock import Clock
+from conftest import needs
 from nodes import Node
 from tenants import Tenant
 from test_filter import CONFIG, ask, run, until
@@ -64,8 +66,10 @@ def test_the_classifier_abstains_on_a_kind_of_ham_that_it_lacks(tmp_path, spam, 
     assert said["tested_ham"] == {"messages": len(ham), "as_spam": 0, "abstained": 0}
 
 
-def test_reports_condemn_neither_receipts_nor_an_authenticated_sender_without_complaints(tmp_path, names):  # noqa: F811
-    node = start(tmp_path, names, "greylist = false", accounts=13)
+@needs("gcc")
+def test_reports_condemn_neither_receipts_nor_a_sender_with_a_history(tmp_path, names):  # noqa: F811
+    clock = Clock(tmp_path)
+    node = start(tmp_path, names, "greylist = false", accounts=13, environment=clock.environment)
     try:
         for index, person in enumerate(node.accounts[:12]):
             for kind, count, keyword in (("phishing", 300, "$Junk"), ("office", 200, "$NotJunk"), ("news", 96, "$NotJunk")):
@@ -82,12 +86,20 @@ def test_reports_condemn_neither_receipts_nor_an_authenticated_sender_without_co
             assert places(node, deliver(sender, text("receipt", sender))) == ["inbox"] * 2
         assert places(node, deliver("info@school.test", text("phishing", 1000))) == ["junk"] * 2
         assert places(node, deliver("info@phish.test", text("phishing", 1001), author="info@school.test")) == ["junk"] * 2
-        first = deliver("info@company.test", text("phishing", 1002))
+        # Authentication earns no leniency. Three days of mail without complaints do.
+        assert places(node, deliver("info@company.test", text("phishing", 1002))) == ["junk"] * 2
+        for number in range(10):
+            assert places(node, send(node, people, "info@company.test", text("office", 1000 + number))) == ["inbox"] * 2
+        # A report is replicated at once, and with it the events before it.
+        store(node, people[0], [letter("office", 1010)], "$NotJunk")
+        expect(node, 300, 297)
+        clock.advance(3.1)
+        first = deliver("info@company.test", text("phishing", 1003))
         assert places(node, first) == ["inbox"] * 2, results(node, first)
-        assert "without complaints" in results(node, first)["bayes"]["description"]
+        assert "good history" in results(node, first)["bayes"]["description"]
         report(node, people[1:], first)
-        expect(node, 301, 296)
-        assert places(node, deliver("info@company.test", text("phishing", 1003))) == ["junk"] * 2
+        expect(node, 301, 297)
+        assert places(node, deliver("info@company.test", text("phishing", 1004))) == ["junk"] * 2
     finally:
         node.stop()
 

@@ -69,7 +69,8 @@ class Node:
             lines = ["[node]", f"shards = {shards}"] + lines
         if number is not None:
             host = f"127.0.0.{number}"
-            lines += ["[cluster]", f'listen = "{host}:{free_port(host)}"', f'zone = "node{number}"']
+            lines = ["[cluster]", f'listen = "{host}:{free_port(host)}"', f'zone = "node{number}"'] + lines
+        # [listen] comes last, so that `config` can begin with more keys of it.
         config = without_announcements(without_limits(config))
         self.config_file.write_text("\n".join(lines) + "\n" + without_direct_delivery(with_cheap_hash(config)))
         self.process = None

@@ -73,6 +73,8 @@ SOURCES = {name: source for names, source in {
     "/usr/lib/dovecot/imap": Source("dovecot-imapd"),
     "/usr/lib/dovecot/pop3": Source("dovecot-pop3d"),
     "estafette-bench estafette-chaos": Source(is_built=True, is_command=False),
+    # Exim and OpenSMTPD conflict with Postfix.
+    "exim": Source(unpacked="exim4-daemon-light", with_libraries=True, is_command=False),
     "fail2ban-regex": Source("fail2ban"),
     "fetchmail": Source("fetchmail"),
     "gcc": Source("gcc libc6-dev"),
@@ -108,6 +110,7 @@ SOURCES = {name: source for names, source in {
     "nsd nsd-checkzone": Source("nsd"),
     "nsenter setpriv unshare": Source("util-linux"),
     "offlineimap": Source("offlineimap3"),
+    "opensmtpd": Source(unpacked="opensmtpd", with_libraries=True, is_command=False),
     "openssl": Source("openssl"),
     "pdns_server pdnsutil": Source("pdns-server pdns-backend-sqlite3"),
     "pebble": Source("pebble"),

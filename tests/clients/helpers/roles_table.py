@@ -31,7 +31,7 @@ def requests(method, start, ends):
 SUPPORT = {
     f"GET {A}", f"GET {D}", f"POST {D}/dns/check", "POST /tickets/{ticket}/comments", "POST /api-tokens",
     *requests("GET", A, """access app-passwords auto-replies client-settings credentials delivery disposable-aliases filter
-        folder-naming group-policy history imap-import links login-names mailboxes/acl migration oidc passkeys permissions
+        filter/senders folder-naming group-policy history imap-import links login-names mailboxes/acl mailing-list migration oidc passkeys permissions
         preferences rules send-as sieve sieve-scripts sieve-scripts/{=mine} sign-in-settings sign-ins tickets"""),
     *requests("GET", D, """address-test administrators alias-export delegates dkim dns filter migration migration/accounts
         permissions reports/summary sending tickets usage warnings"""),
@@ -50,6 +50,9 @@ TABLE = [
     ("GET /health/live", "public"),
     ("GET /health/ready", "public"),
     ("GET /metrics", "public"),
+    ("GET /filter/feed", "public"),
+    ("GET /unsubscribe/{=0}", "public"),
+    ("POST /unsubscribe/{=0}", "public"),
     ("GET /release/{=0}", "public"),
     ("POST /release/{=0}", "public", ("application/x-www-form-urlencoded", b"captcha=1")),
     ("GET /release/{=0}/captcha", "public"),
@@ -112,6 +115,8 @@ TABLE = [
     (f"DELETE {A}/files/{{=a.txt}}", OWN),
     (f"GET {A}/filter", f"{OWN} filter"),
     (f"PATCH {A}/filter", f"{OWN} filter", {}),
+    (f"GET {A}/filter/senders", f"{OWN} filter"),
+    (f"DELETE {A}/filter/senders/{{=a@elsewhere.test}}", f"{OWN} filter"),
     (f"DELETE {A}/filter/training", f"{OWN} filter"),
     (f"PUT {A}/forward", OWN, {"to": ["x@elsewhere.test"], "keep_copy": True}),
     (f"DELETE {A}/forward", OWN),
@@ -126,6 +131,8 @@ TABLE = [
     (f"PATCH {A}/members", OWN, {}),
     (f"GET {A}/group-policy", OWN),
     (f"PATCH {A}/group-policy", OWN, {}),
+    (f"GET {A}/mailing-list", OWN),
+    (f"PATCH {A}/mailing-list", OWN, {}),
     (f"POST {A}/messages?id=1", OWN, MESSAGE),
     (f"POST {A}/messages/batch", OWN, ("application/octet-stream", b"")),
     (f"POST {A}/messages/file", OWN, ("application/octet-stream", b"")),

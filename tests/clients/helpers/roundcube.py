@@ -126,7 +126,12 @@ class Browser:
 
     def call(self, query, fields=None):
         """Makes a request as Roundcube's script does, and returns the code that it would run."""
-        return json.loads(self.open(f"_task=mail&_remote=1&{query}", fields))["exec"]
+        return json.loads(self.open(f"_task=mail&_remote=1&{query}", fields)).get("exec", "")
+
+    def sort(self, order, threads=0):
+        """Chooses the order of the inbox, such as `date_ASC`, as the dialog of list options does."""
+        values = {"_value[sort]": order, "_value[threads]": threads, "_value[mbox]": "INBOX"}
+        self.call("_action=save-pref", {"_name": "list_params", **values})
 
     def rows(self, query):
         """Returns the columns and flags of the messages in a list, in order and keyed by UID."""

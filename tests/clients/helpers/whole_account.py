@@ -84,6 +84,7 @@ def fill_settings(server, tenant, marker, folder):
     cli(server, "account", "send-as", "add", ann, f"sales@{tenant.name}")
     for rights, *options in (["lrp"], ["lr", "--calendar", "default"], ["lrw", "--address-book", "default"]):
         cli(server, "account", "acl", "set", ann, bob, rights, *options)
+    cli(server, "account", "mailing-list", ann, "--enabled", "yes")
     cli(server, "account", "group-policy", ann, "--allow", f"{bob},@elsewhere.test", "--members-send-as", "yes")
     cli(server, "account", "disposable", "create", ann, "--note", f"{marker}-note")
     (folder / "file.txt").write_text(f"{marker}-file")
@@ -102,6 +103,8 @@ def fill_mail(server, tenant, marker, folder):
     (folder / "Maildir/new/1.a").write_bytes(letter(ann, marker, "imported"))
     (folder / "Maildir/dovecot-uidlist").write_text("3 V77 N6\n5 Pformer-id :1.a\n")
     cli(server, "import", "dovecot", folder / "Maildir", "--account", ann["address"])
+    # The import seeds the history of senders a few seconds later.
+    mail.wait_for(lambda: "mailbox/Senders" in dump(server, ann["address"]), "the history")
     with mail.lmtp(server) as client:
         client.sendmail("a@elsewhere.test", [ann["address"]], letter(ann, marker, "first"))
         client.sendmail("a@elsewhere.test", [ann["address"]], letter(ann, marker, "reply", "References: <first@elsewhere.test>\r\n"))

@@ -11,7 +11,8 @@ class Zones(BaseResolver):
     suffix in `silent` get no response.
     """
 
-    def __init__(self, text):
+    def __init__(self, text, port=0):
+        self.port = port
         self.records = RR.fromZone(text)
         self.silent = set()
         self.asked = []
@@ -36,7 +37,7 @@ class Zones(BaseResolver):
         return reply
 
     def __enter__(self):
-        self.server = DNSServer(self, address="127.0.0.1", port=0, logger=DNSLogger("error"))
+        self.server = DNSServer(self, address="127.0.0.1", port=self.port, logger=DNSLogger("error"))
         self.server.start_thread()
         self.port = self.server.server.server_address[1]
         return self

@@ -110,7 +110,7 @@ def test_the_largest_header_is_signed_and_bounced_for_the_most_domains(new_serve
         account = server.accounts[1]
         with no_stall(server):
             with connect(server, "submission", account) as client:
-                client.sendmail(account["address"], recipients, full_header(account["address"], b"To: a@b\r\n"))
+                client.sendmail(account["address"], recipients, full_header(account["address"], b"Resent-To: a@b\r\n"))
             reader = mail.imap(server, account)
             mail.wait_for(lambda: len(relay.rcpt_lines) == RECIPIENTS_MAX and mail.bodies(reader), "a DSN", SECONDS_MAX)
         assert relay.messages[0][2].startswith(b"DKIM-Signature:")

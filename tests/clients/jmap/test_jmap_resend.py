@@ -106,14 +106,15 @@ def test_a_refused_receipt_leaves_the_request_open(node, tenant, ann):
 
 
 @pytest.mark.parametrize("body", ["Shall we meet at noon?\r\n", LARGE], ids=["small", "large"])
-def test_verified_mail_is_redirected_unchanged_and_unsigned(node, relay, key, ann, body):
+def test_verified_mail_is_redirected_unchanged_and_signed_by_the_users_domain(node, tenant, relay, key, ann, body):
     text = signed(ann.text(body=body), key)
     id = ann.receive(text)
     assert [ann.redirect(id, "far@else.test", idempotencyKey="k") for _ in range(2)] == [None, None]
     sender, copy = arrival(relay, "far@else.test")
     drain(node)
     assert sender == ann.address and not any("far@else.test" in to for _, to, _ in relay.messages)
-    assert copy.endswith(text) and copy.count(b"DKIM-Signature:") == 1 and b"X-Spam-Status" not in copy
+    assert copy.endswith(text) and copy.count(b"DKIM-Signature:") == 2 and b"X-Spam-Status" not in copy
+    assert signers(copy, keys(node, "list", tenant.name))[0][0] == tenant.name
     assert (parsed(copy)["Resent-From"], parsed(copy)["Resent-To"]) == (ann.address, "far@else.test")
 
 

@@ -89,9 +89,11 @@ def test_lists_are_sorted_and_threaded_by_the_server(roundcube, browser, talk):
     add_conversations(talk)
     for order, command, expected in [("date_DESC", "DATE", [5, 3, 1, 4, 2]), ("subject_ASC", "SUBJECT", [5, 4, 2, 1, 3]),
                                      ("from_ASC", "DISPLAYFROM", [3, 5, 4, 2, 1])]:
-        assert list(browser.rows(f"{LIST}&_sort={order}")) == expected
+        browser.sort(order)
+        assert list(browser.rows(LIST)) == expected
         assert f"UID SORT ({command})" in (roundcube.folder / "imap.log").read_text()
-    rows = browser.rows(f"{LIST}&_sort=date_ASC&_threads=1")
+    browser.sort("date_ASC", threads=1)
+    rows = browser.rows(LIST)
     assert [(uid, row.get("parent_uid")) for uid, row in rows.items()] == [(2, None), (4, None), (1, None), (3, 1), (5, 3)]
     assert rows[2]["subject"] == "Été"
     assert "UID THREAD REFERENCES" in (roundcube.folder / "imap.log").read_text()
@@ -100,7 +102,8 @@ def test_lists_are_sorted_and_threaded_by_the_server(roundcube, browser, talk):
 
 def test_the_cache_follows_another_client(roundcube, browser, talk):
     add_conversations(talk)
-    assert list(browser.rows(f"{LIST}&_sort=date_ASC")) == [2, 4, 1, 3, 5]
+    browser.sort("date_ASC")
+    assert list(browser.rows(LIST)) == [2, 4, 1, 3, 5]
     talk.select("INBOX")
     talk.ok(r"STORE 3 +FLAGS (\Flagged)")
     talk.ok("MOVE 4 Trash")

@@ -182,3 +182,19 @@ def test_clamav_milter(new_server, clamd, tmp_path):
         assert Sent(node, body=virus, header=long_field).trace()[0] == "quarantined"
         kept = ask(node, "GET", f"/accounts/{node.accounts[1]['username']}/quarantine")["items"]
         assert [item["reason"] for item in kept] == ["virus"] * 3
+
+
+@SIZES
+def test_a_milter_is_told_the_client_behind_a_trusted_relay(new_server, body):
+    with milters.Scripted() as milter:
+        node = new_server(config='[filter]\ntrusted_relays = ["127.0.0.1"]\n' + table("one", milter.address))
+        try:
+            milter.answer()
+            Sent(node, body=body, header="Received: from app.test (unknown [10.0.0.7]) by gateway.test with ESMTP\r\n")
+            assert b"10.0.0.7" in milter.saw("C")[0] and milter.saw("H") == [b"app.test\0"]
+            # The relay would answer a rejection with a bounce.
+            milter.answer(E=[b"r"])
+            sent = Sent(node, body=body, header="Received: from app.test (unknown [10.0.0.7]) by gateway.test with ESMTP\r\n")
+            assert (sent.code, sent.trace()[0]) == (250, "quarantined")
+        finally:
+            milter.shutdown()

@@ -192,6 +192,18 @@ def test_signing_can_be_turned_off(new_server, relay):
     assert signers(sent(server, relay, server.accounts[0]), []) == []
 
 
+def without_repeated_fields(header):
+    """Renames the further instances of the fields that a submission may have only once."""
+    seen = set()
+
+    def rename(found):
+        is_repeated = found[1].lower() in seen
+        seen.add(found[1].lower())
+        return b"X-Further-" * is_repeated + found[0]
+
+    return re.sub(rb"(?im)^(Date|Reply-To|To|Cc|Bcc|Message-ID|In-Reply-To|References|Subject)[ \t]*:", rename, header)
+
+
 def assert_all_verify(node, relay, messages, folder):
     """Submits messages under a hosted From. Both verifiers must accept what the relay host gets."""
     tenant = Tenant(node)
@@ -205,6 +217,7 @@ def assert_all_verify(node, relay, messages, folder):
                 header, separator, body = crlf(re.sub(rb"\AFrom .*\n", b"", text)).partition(b"\r\n\r\n")
                 header = re.sub(rb"(?im)^((Resent-)?(From|Sender)[ \t]*:)", rb"X-Original-\1", header)
                 header = re.sub(rb"\r(?!\n)", b" ", header)  # A submission with one is rejected.
+                header = without_repeated_fields(header)
                 recipients.append(submit(client, tenant.ann["address"], header + separator + body))
                 names.append(name)
         texts += [arrival(relay, to)[1] for to in recipients]

@@ -178,26 +178,28 @@ def test_a_signature_that_survives_is_left_alone(tenant, relay, key):  # noqa: F
     route = Route(tenant, "sieve", 'addheader "X-Note" "a";')
     route.send(signed(route.text("X-Note: b\r\n"), key, b"x-note"))
     published = [{"record_name": "key._domainkey.good.test", "record_value": f"v=DKIM1; p={key[1]}"}]
-    assert signers(arrival(relay, route.target)[1], published) == [("good.test", "key")]
+    copy, (own,) = arrival(relay, route.target)[1], keys(route.node, "list", tenant.name)
+    assert signers(copy, [own, *published]) == [(tenant.name, own["selector"]), ("good.test", "key")]
 
 
-def test_a_lenient_customer_gets_no_signature_on_forged_mail_or_spam(node, relay):
+def test_a_lenient_customer_gets_no_new_from_on_unverified_mail_or_spam(node, relay):
     tenant = Tenant(node)
     node.command("filter", "policy", "--domain", tenant.name, "--allow", "spammer@good.test", "--threshold", "20",
                  "--off", "dmarc")
     route = Route(tenant, "forward")
     gtube = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X\r\n"
-    for text, sender in [
-        (route.text(author="<boss@strict.test>"), None),
-        (route.text(author="<boss@plain.test>"), None),
-        (route.text(author="<joe@lax.test>"), "joe@lax.test"),
-        (route.text(author=f"<{route.sender}>, <boss@strict.test>"), None),
-        (route.text("From: <boss@strict.test>\r\n"), None),
-        (route.text(author="<spammer@good.test>", body=gtube), "spammer@good.test"),
+    for text, sender, is_spam in [
+        (route.text(author="<boss@strict.test>"), None, True),
+        (route.text(author="<boss@plain.test>"), None, False),
+        (route.text(author="<joe@lax.test>"), "joe@lax.test", False),
+        (route.text(author=f"<{route.sender}>, <boss@strict.test>"), None, False),
+        (route.text("From: <boss@strict.test>\r\n"), None, False),
+        (route.text(author="<spammer@good.test>", body=gtube), "spammer@good.test", True),
     ]:
         route.send(text, sender)
         copy = arrival(relay, route.target)[1]
-        assert copy.endswith(text) and b"DKIM-Signature" not in copy
+        assert copy.endswith(text) and b"X-Original-From" not in copy
+        assert not (is_spam and b"DKIM-Signature" in copy)
 
 
 @pytest.mark.tier("default", "any_nodes", "any_driver")

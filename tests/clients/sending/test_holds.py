@@ -11,6 +11,7 @@ from jmap import Jmap
 from nodes import Server
 from tenants import Tenant, call, console, home
 from test_filter import await_directory
+from test_filter_defaults import unique_text
 from test_hijacking import recover_through, told
 from test_limits import SPAM, queued, reached, refused, relay, run, send, sender, settings, strangers, wait_held  # noqa: F401
 from test_sign_in import NEW_PASSWORD, Browser, add_second_factor, login
@@ -21,6 +22,7 @@ pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 WARNING = ('<p>Your password expires today. Verify your account within 24 hours, or it will be suspended.</p>'
            '<a href="https://m365-signin-check.pages.dev/login">Sign in to Microsoft 365</a>')
 BRAND, SUBJECT = "Microsoft 365 Security", "Action required: your password expires today"
+NEARLY_SPAM = "You have won. Online pharmacy.\r\n"
 OTHER = (403, "other-administrator-required")
 ROOM = "account_new_recipients_per_hour = 0\naccount_new_recipients_per_day = 0\n"
 
@@ -100,6 +102,37 @@ def test_phishing_to_known_recipients_is_held_at_forty(server, relay, tenant):
     left(server, relay, ann, to)
     assert not {one for _, names, body in relay.messages if SUBJECT.encode() in body for one in names} & set(to[39:])
     assert confirm(server, tenant.admin, ann) == (403, "not-confirmable")
+
+
+def send_singly(server, account, to, texts):
+    for number, (address, text) in enumerate(zip(to, texts)):
+        assert not send(server.nodes[number % len(server.nodes)], account, [address], text)
+
+
+@pytest.mark.tier("full", "three_nodes", "any_driver")
+@pytest.mark.parametrize("lure, every, reached_max", [(SPAM, 5, 14), (NEARLY_SPAM, 2, 17)], ids=["spam", "nearly-spam"])
+def test_a_few_different_spam_texts_among_missed_ones_lead_to_a_hold(server, relay, tenant, lure, every, reached_max):
+    to = strangers(30)
+    lures = [SPAM, *(lure * (number % every == 0) for number in range(2, 31))]
+    send_singly(server, tenant.ann, to, (f"{unique_text()}\r\n{text}" for text in lures))
+    assert "different texts to new recipients" in sender(server, tenant.ann)["hold"]["reason"]
+    assert left(server, relay, tenant.ann, to) <= reached_max
+    assert confirm(server, tenant.admin, tenant.ann) == (403, "not-confirmable")
+    run(server, "sender", "release", tenant.ann["address"])
+    mail.wait_for(lambda: set(to) <= reached(relay), "the released mail")
+
+
+@pytest.mark.tier("full", "three_nodes", "any_driver")
+def test_mailings_that_the_filter_dislikes_and_abuse_reports_are_not_held(server, relay, tenant):
+    to = []
+    for lure, number in ((SPAM, 15), (NEARLY_SPAM, 60)):
+        text, people = unique_text(), strangers(number)
+        send_singly(server, tenant.ann, people, (f"Dear {address.split('@')[0]},\r\n{text}\r\n{lure}" for address in people))
+        to += people
+    desks = [f"abuse@host{number}.test" for number in range(4)]
+    send_singly(server, tenant.bob, desks, (f"{unique_text()}\r\n{SPAM}" for _ in desks))
+    mail.wait_for(lambda: set(to + desks) <= reached(relay), "all mail")
+    assert sender(server, tenant.ann)["hold"] is None and sender(server, tenant.bob)["hold"] is None
 
 
 @pytest.mark.tier("full", "three_nodes", "any_driver")

@@ -134,6 +134,20 @@ def test_one_dmarc_report_covers_the_cluster_and_the_subdomains(internet, node):
     assert (len(shop.messages), len(vendor.messages), other.messages) == (1, 1, [])
 
 
+@pytest.mark.tier("full", "any_driver")
+def test_a_dmarc_report_names_the_client_behind_a_trusted_relay(internet, node):
+    domain = dmarc_domain(internet, "relayed.test", "p=reject; rua=mailto:rua@relayed.test")
+    text = f"Received: from a.test (unknown [{OUTSIDE}])\r\n\tby gateway.test with ESMTP\r\nFrom: <a@relayed.test>\r\n\r\nHello\r\n"
+    node.command("config", "set", f"filter.trusted_relays={STRANGER}")
+    try:
+        send(node.nodes[0], "a@relayed.test", node.accounts[1]["address"], text.encode(), client=STRANGER)
+    finally:
+        node.command("config", "unset", "filter.trusted_relays")
+    report(node, "send")
+    (row,) = parsed(domain.wait())["records"]
+    assert row["source"]["ip_address"] == OUTSIDE and row["alignment"]["spf"]
+
+
 def test_a_rejected_forgery_is_reported(internet, node):
     owner, tenant = dmarc_domain(internet, "bank.test", "p=reject; rua=mailto:rua@bank.test"), Tenant(node)
     console(node.nodes[0], "PATCH", f"/domains/{tenant.name}/filter", {"reject_dmarc": True})

@@ -485,7 +485,8 @@ def test_a_kill_during_a_backup_or_a_prune_damages_nothing(start, repository):
     def finished():
         return {path for path in repository.objects("packs") if not path.suffix}
     old = finished()
-    kill_when(node, repository, ["create"], lambda: finished() - old)
+    # Each shard has packs of its own, and a small one can be finished before the first with mail.
+    kill_when(node, repository, ["create"], lambda: any(path.stat().st_size > MIB for path in finished() - old))
     assert [one["id"] for one in repository.offline("list")] == [first]
     repository.offline("verify")
     second = repository(start(node), "create")

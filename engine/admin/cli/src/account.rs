@@ -124,6 +124,8 @@ pub enum AccountCommand {
     Members(Members),
     /// Show or change who may write to a group, and whether its members may send from its address
     GroupPolicy(crate::account_settings::GroupPolicy),
+    /// Show or change whether a group acts as a mailing list, and list the members that it has lost
+    MailingList(crate::mailing_list::MailingList),
     /// Send a Bcc of an address's incoming mail, except spam
     Bcc(Bcc),
     /// Manage auto-replies, such as vacation replies
@@ -333,6 +335,7 @@ impl AccountCommand {
             AccountCommand::ConfirmForwards(confirm) => confirm.run(context, client),
             AccountCommand::Services(services) => services.run(context, client),
             AccountCommand::Members(members) => members.run(context, client),
+            AccountCommand::MailingList(list) => list.run(context, client),
             AccountCommand::GroupPolicy(policy) => policy.run(context, client),
             AccountCommand::Bcc(bcc) => bcc.run(context, client),
             AccountCommand::AutoReply(command) => command.run(context, client),

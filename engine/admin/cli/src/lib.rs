@@ -55,6 +55,7 @@ mod lists;
 mod login_block;
 mod login_name;
 mod mailbox;
+mod mailing_list;
 pub mod man;
 mod migration;
 mod openid;

@@ -118,7 +118,7 @@ async fn clear(eraser: &Eraser, erasure: &Erasure) -> JobResult {
             None if group == GroupId::CONTROL => {
                 return clear_directory(eraser, erasure.subject, names).await;
             }
-            None => clear_shared_state(eraser, erasure).await.map(drop)?,
+            None => clear_shared_state(eraser, erasure, Arc::clone(&names)).await.map(drop)?,
         }
         commit(eraser, erasure.subject, ErasureStep::GroupCleared(group)).await?;
     }
@@ -173,9 +173,10 @@ async fn discard_failed_commands(eraser: &Eraser, id: GroupId, erasure: &Erasure
     Ok(Done)
 }
 
-async fn clear_shared_state(eraser: &Eraser, erasure: &Erasure) -> JobResult {
+async fn clear_shared_state(eraser: &Eraser, erasure: &Erasure, names: Arc<ErasedNames>) -> JobResult {
     let accounts: BTreeSet<AccountId> = erasure.accounts().collect();
     eraser.spam_filter.forget_accounts(&accounts).await?;
+    eraser.spam_filter.forget_senders(names).await?;
     eraser.sign_ins.forget_accounts(&accounts).await?;
     for domain in Vec::from_iter(erasure.domains()) {
         eraser.reports.forget_domain(domain).await?;

@@ -18,6 +18,7 @@ mod dns;
 mod domain;
 mod integrations;
 mod nodes;
+mod provider;
 mod queue;
 mod records;
 mod server;

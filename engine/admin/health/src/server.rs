@@ -72,6 +72,7 @@ pub(super) async fn checks(health: &Arc<Health>) -> Vec<wire::HealthCheck> {
     if has_domains {
         cluster.domains(&mut list);
     }
+    crate::provider::add(&mut list, health);
     if restore.phase != wire::RestorePhase::None {
         let obstacles = restore.obstacles();
         let severity = if restore.phase == wire::RestorePhase::Messages && obstacles.is_empty() {

@@ -8,6 +8,8 @@ use estafette_mailbox::{Action, Command};
 
 /// The most messages that a brief command may change.
 const MESSAGES_MAX: u32 = 32;
+/// The most changes to a history of senders that are brief.
+const SENDER_CHANGES_MAX: usize = 4;
 /// The size of the largest brief command of the queue. A larger one names many entries or recipients.
 const QUEUE_BYTES_MAX: usize = 1024;
 
@@ -29,6 +31,7 @@ fn is_brief_action(action: &Action) -> bool {
         | Action::ClaimRecent { .. }
         | Action::RecordSignIns { .. }
         | Action::RecordDuplicates { .. } => true,
+        Action::RecordSenders { changes } => changes.len() <= SENDER_CHANGES_MAX,
         Action::Append { messages, .. } => messages.len() <= MESSAGES_MAX as usize,
         Action::Store { uids, .. }
         | Action::Copy { uids, .. }

@@ -53,6 +53,7 @@ mod queue_client;
 mod queue_metrics;
 mod remote_query;
 mod search;
+mod senders;
 mod session;
 mod settings;
 mod shard;

@@ -16,6 +16,12 @@ use std::collections::BTreeMap;
 
 /// The maximum number of recipients per queue entry. Larger messages are split.
 pub const RECIPIENTS_MAX: usize = 1000;
+/// The number of recipients per entry for the mail of a list. Each member gets an attempt of its own, and
+/// every attempt reads and rewrites the whole entry.
+const LIST_RECIPIENTS: usize = 100;
+/// The bytes of a message, summed over its entries, beyond which those of a list get more recipients. The
+/// proposal of each entry carries the message.
+const LIST_PROPOSED_MAX_BYTES: usize = 16 * 1024 * 1024;
 /// The maximum number of entries per page.
 pub const PAGE_MAX: usize = 1000;
 
@@ -92,12 +98,23 @@ impl NewRecipient {
 }
 
 impl NewQueueEntry {
+    /// Returns the number of recipients per entry.
+    fn entry_recipients(&self) -> usize {
+        if !self.clearance.recipients.values().flatten().any(|hops| hops.list.is_some()) {
+            return RECIPIENTS_MAX;
+        }
+        let size = usize::try_from(self.size).unwrap_or(usize::MAX);
+        let needed = self.recipients.len().saturating_mul(size) / LIST_PROPOSED_MAX_BYTES;
+        needed.clamp(LIST_RECIPIENTS, RECIPIENTS_MAX)
+    }
+
     /// Splits the message into entries of at most [`RECIPIENTS_MAX`] recipients, with their IDs.
     fn entries(mut self) -> Vec<(EntryId, Entry)> {
+        let count = self.entry_recipients();
         let mut rest = std::mem::take(&mut self.recipients).into_iter().peekable();
         let mut entries = Vec::new();
         while rest.peek().is_some() {
-            let mut part: Vec<NewRecipient> = rest.by_ref().take(RECIPIENTS_MAX).collect();
+            let mut part: Vec<NewRecipient> = rest.by_ref().take(count).collect();
             let local_actions = (0..)
                 .zip(&mut part)
                 .filter_map(|(place, new)| Some((place, new.local_action.take()?)))

@@ -5,7 +5,7 @@
 
 use crate::{Error, MailStore, quarantine};
 use estafette_mailbox::read::{self as mailboxes, Listed};
-use estafette_mailbox::{AccountRef, AccountView, Lookup, MailboxName, SignInHistory};
+use estafette_mailbox::{AccountRef, AccountView, KnownSender, Lookup, MailboxName, SignInHistory};
 pub use estafette_model::MailboxInfo;
 use estafette_node::PeerCall;
 use estafette_queue::{Counters, EntryId, EntryKey, Filter, Selection, Transcript, read, select};
@@ -68,15 +68,19 @@ enum Query {
     #[n(15)] CanWait(#[n(0)] Vec<AccountId>),
     /// The keys of an account's stored collections, after a read barrier.
     #[n(16)] Collections(#[n(0)] AccountId),
+    /// The senders on whom the owner of an account has decided, after a read barrier.
+    #[n(17)] DecidedSenders(#[n(0)] AccountId),
 }
 
 impl Query {
     /// The account whose rows must be current.
     fn current_account(&self) -> Option<AccountId> {
         match *self {
-            Query::Mailboxes(id) | Query::Lookups(id, _) | Query::Names(id) | Query::Collections(id) => {
-                Some(id)
-            }
+            Query::Mailboxes(id)
+            | Query::Lookups(id, _)
+            | Query::Names(id)
+            | Query::Collections(id)
+            | Query::DecidedSenders(id) => Some(id),
             _ => None,
         }
     }
@@ -109,6 +113,7 @@ pub(crate) enum Response {
     #[n(14)] Names(#[n(0)] Vec<(MailboxId, MailboxName)>),
     #[n(15)] CanWait(#[n(0)] Vec<bool>),
     #[n(16)] Collections(#[n(0)] Vec<String>),
+    #[n(17)] DecidedSenders(#[n(0)] Vec<KnownSender>),
 }
 
 impl MailStore {
@@ -220,6 +225,18 @@ impl MailStore {
         self.locator().require_data(at.account).await?;
         match self.query(at.shard, Query::SignIns(at.account)).await? {
             Response::SignIns(history) => Ok(history),
+            _ => Err(Error::NoShard(at.shard)),
+        }
+    }
+
+    /// Returns the senders whose mail the owner of an account has moved into or out of Junk.
+    ///
+    /// # Errors
+    /// As [`MailStore::mailboxes`].
+    #[crate::boxed]
+    pub async fn decided_senders(&self, at: AccountRef) -> Result<Vec<KnownSender>, Error> {
+        match self.query(at.shard, Query::DecidedSenders(at.account)).await? {
+            Response::DecidedSenders(senders) => Ok(senders),
             _ => Err(Error::NoShard(at.shard)),
         }
     }
@@ -388,6 +405,11 @@ impl MailStore {
                 Query::Collections(account) => Response::Collections(collections(&view, at(account))?),
                 Query::MessageLog(query) => Response::MessageLog(query.run(&view, shard)?, is_current),
                 Query::SignIns(account) => Response::SignIns(mailboxes::sign_ins(&view, at(account))?),
+                Query::DecidedSenders(account) => {
+                    let mut senders = estafette_mailbox::known_senders(&view, at(account))?;
+                    senders.retain(|sender| sender.decision.is_some());
+                    Response::DecidedSenders(senders)
+                }
                 Query::Quarantine(query) => {
                     Response::Quarantine(query.run(&store, &index, &directory, shard)?)
                 }

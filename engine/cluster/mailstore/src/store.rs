@@ -114,6 +114,7 @@ impl MailStore {
             feedback,
         });
         mail.peers.serve(crate::remote_query::QUERY, &mail, crate::remote_query::serve);
+        mail.peers.serve(crate::senders::READ, &mail, crate::senders::serve);
         mail.peers.serve(crate::remote_query::RECENT_USAGE, &mail, crate::remote_query::serve_recent_usage);
         mail.serve_segments();
         mail.directory().observe(Arc::clone(&mail.directory_signal) as _);

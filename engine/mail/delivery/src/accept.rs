@@ -176,6 +176,8 @@ pub struct Acceptor {
     hostname: Current<Option<Domain>>,
     /// The name that all nodes share, from which service mail comes by default.
     public_name: Current<Option<Domain>>,
+    /// The public HTTPS port, for the links in the mail of lists; `None` if there is none.
+    https_port: Current<Option<u16>>,
     /// Answers the lookups of Sieve scripts, which fail without it.
     mail: Option<Arc<MailStore>>,
     limits: Arc<dyn RateLimits>,
@@ -282,6 +284,7 @@ impl Acceptor {
             queue,
             hostname: Current::default(),
             public_name: Current::default(),
+            https_port: Current::default(),
             mail: None,
             limits,
             verifier,
@@ -325,6 +328,15 @@ impl Acceptor {
             && (is_own(&self.hostname) || is_own(&self.public_name))
             && directory.receiving_domain(&address.domain).is_none();
         (!is_postmaster).then_some(address)
+    }
+
+    /// Changes the public HTTPS port, in this acceptor and all its clones.
+    pub(crate) fn set_https_port(&self, port: Option<u16>) {
+        self.https_port.set(port);
+    }
+
+    pub(crate) fn https_port(&self) -> Option<u16> {
+        self.https_port.value()
     }
 
     pub(crate) fn hostname(&self) -> Option<Domain> {

@@ -18,6 +18,12 @@ pub const METRICS: &[Metric] = &[
         "Forwarded copies that were returned to their owner.",
     ),
     counter(
+        MailFlow,
+        "estafette_list_removals_total",
+        &[("reason", &["unsubscribed", "complained", "bounced"])],
+        "Members that the server has removed from mailing lists.",
+    ),
+    counter(
         Filter,
         "estafette_quarantine_digests_total",
         &[],

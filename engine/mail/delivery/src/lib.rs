@@ -30,6 +30,7 @@ mod declared_metrics;
 mod edits;
 pub mod forwarding;
 pub mod generated;
+pub mod lists;
 mod log;
 mod loops;
 pub mod notices;

@@ -63,7 +63,7 @@ fn belongs_to(directory: &Directory, name: &Domain, customer: Option<CustomerId>
 }
 
 /// Returns the addresses in all From fields; `None` if a receiver could find others.
-fn authors(start: Vec<Bytes>, continues: bool) -> Option<Vec<Address>> {
+pub(crate) fn authors(start: Vec<Bytes>, continues: bool) -> Option<Vec<Address>> {
     let text = Text::split(start);
     if !text.has_whole_header() || (continues && !text.has_separator()) || text.has_bare_newline_in_header() {
         return None;

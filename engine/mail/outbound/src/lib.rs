@@ -58,6 +58,7 @@ mod scheduler;
 mod sender;
 mod settings;
 mod shaping;
+mod signers;
 pub mod signing;
 mod tls;
 mod transcript;

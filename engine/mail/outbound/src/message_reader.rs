@@ -50,6 +50,33 @@ impl MessageReader {
         }
     }
 
+    /// Replaces the first `old_bytes` of `message`, which this reader continues, by `new`. Returns `None`
+    /// on a read error.
+    pub(super) fn replace_beginning(
+        &mut self,
+        message: &mut Outgoing,
+        old_bytes: usize,
+        new: Bytes,
+    ) -> Option<()> {
+        while message.rest > 0 && length(&message.body) < old_bytes as u64 {
+            let pieces = self.read();
+            if length(&pieces) == 0 {
+                return None;
+            }
+            message.rest = message.rest.saturating_sub(length(&pieces));
+            message.body.extend(pieces);
+        }
+        let mut left = old_bytes;
+        for piece in &mut message.body {
+            let dropped = left.min(piece.len());
+            *piece = piece.slice(dropped..);
+            left = left.saturating_sub(dropped);
+        }
+        message.body.retain(|piece| !piece.is_empty());
+        message.body.insert(0, new);
+        Some(())
+    }
+
     /// Scans the whole message, on a blocking thread if it is large. Returns `None` on a read error.
     pub(super) async fn survey(&self) -> Option<Survey> {
         let body = self.body.clone();

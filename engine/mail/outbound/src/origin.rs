@@ -1,15 +1,13 @@
-//! Decides, from the origin of a queued message, which domain vouches for it: by a DKIM signature,
-//! and by the envelope sender that SPF checks.
+//! The origin of a queued message, and the domain that vouches for it by the envelope sender, which SPF
+//! checks. The module `signers` decides the same for DKIM.
 //!
-//! Invariant: a domain's signature goes only on mail that this server wrote, or that an account
-//! submitted which may use the From address. Mail that merely passes through is never signed under
-//! its own From, whatever that claims. Nor does its envelope sender align with an unauthenticated From,
-//! unless the forwarding customer owns that domain.
+//! Invariant: the envelope sender of mail that merely passes through never aligns with an unauthenticated
+//! From, unless the forwarding customer owns that domain.
 
 use crate::alignment::{Unverified, site};
 use crate::signing::{Error, Keyring};
+use estafette_delivery::lists::ListFields;
 use estafette_directory::{Directory, HostedDomain};
-use estafette_dkim::Digester;
 use estafette_queue::{Entry, Forwarders};
 use estafette_smtp::client::Outgoing;
 use estafette_types::{Address, Domain, ReversePath};
@@ -25,6 +23,8 @@ pub(crate) struct Origin<'a> {
     /// The index of a recipient of the transaction. All of them have the same forwarding address.
     pub(crate) recipient_index: u32,
     pub(crate) keyring: Option<&'a Keyring>,
+    /// The fields of the copy, if its only recipient is a member of a mailing list.
+    pub(crate) list_fields: Option<&'a ListFields>,
     /// Whether the mail goes to an old server, where neither the sender nor From is rewritten.
     pub(crate) keeps_sender: bool,
     /// The name that this node gives in EHLO. SPF checks it in place of a null sender (RFC 7208 §2.4).
@@ -32,40 +32,19 @@ pub(crate) struct Origin<'a> {
 }
 
 impl Origin<'_> {
+    /// Returns whether this server wrote the message, or an account submitted it.
+    pub(crate) fn is_written_here(&self) -> bool {
+        self.entry.control.generated || self.entry.submitter.is_some()
+    }
+
+    /// Returns whether the message is a forwarded copy that is not spam.
+    pub(crate) fn forwards_ham(&self) -> bool {
+        !self.keeps_sender && self.forwarders().is_some_and(|hops| hops.is_ham == Some(true))
+    }
+
     /// Returns whether the message may get a signature, depending on its From.
     pub(crate) fn may_sign(&self) -> bool {
-        self.keyring.is_some_and(Keyring::signs)
-            && (self.entry.control.generated || self.entry.submitter.is_some())
-    }
-
-    /// Returns the `DKIM-Signature` fields, or `None` if no hosted domain vouches for the message.
-    /// `rewritten` is the domain of a From that this server has put in.
-    pub(crate) async fn signatures(
-        &self,
-        digester: Digester,
-        rewritten: Option<Domain>,
-    ) -> Result<Option<String>, Error> {
-        let Some(keyring) = self.keyring else { return Ok(None) };
-        let digest = digester.finish()?;
-        let domain = rewritten.or_else(|| self.signing_domain(&keyring.directory().read(), digest.header()));
-        let Some(domain) = domain else { return Ok(None) };
-        keyring.sign(&domain, digest).await.map(Some)
-    }
-
-    fn signing_domain(&self, directory: &Directory, header: &[u8]) -> Option<Domain> {
-        let authors = estafette_message::originators(estafette_mime::field_values(header, "From").next()?)?;
-        let mut authors = authors.iter().filter_map(|author| Address::parse(author).ok());
-        if self.entry.control.generated {
-            // A DSN comes from the host name, and a parent domain is aligned with that for DMARC.
-            return Some(directory.closest_hosted(authors.next()?.domain.as_str())?.0);
-        }
-        // Submission has checked the address, but its domain may have changed hands since.
-        let account = self.entry.submitter?;
-        let is_entitled = |author: &Address| {
-            directory.domain_named(&author.domain).is_some_and(|domain| !directory.is_unproven(domain))
-                && directory.may_send_as(account, author)
-        };
-        authors.find(is_entitled).map(|author| author.domain)
+        self.keyring.is_some_and(Keyring::signs) && (self.is_written_here() || self.forwards_ham())
     }
 
     /// Returns the hops of a forwarded copy.
@@ -80,6 +59,15 @@ impl Origin<'_> {
         directory.domain(id).map(AsRef::as_ref)
     }
 
+    /// Returns the domain of the group that has the remote address as a member. A group signs in its own
+    /// name, because it answers for the fields of its list (RFC 8058 §4).
+    pub(crate) fn group_domain(&self, directory: &Directory) -> Option<Domain> {
+        let owner = directory.account(self.forwarders()?.last.account?)?;
+        let name = &self.owner_domain(directory)?.name;
+        let is_group = owner.services.group && owner.group.is_some();
+        (is_group && directory.receiving_domain(name).is_some()).then(|| name.clone())
+    }
+
     /// Returns the hosted domain in whose name the copy is forwarded. The domain that was written to
     /// must belong to the owner's customer, because its DNS records direct bounces and DMARC reports.
     pub(crate) fn forwarding_domain(&self, directory: &Directory) -> Option<Domain> {
@@ -87,7 +75,7 @@ impl Origin<'_> {
     }
 
     /// Returns the candidates for [`Origin::forwarding_domain`], the best first.
-    fn forwarding_domains(&self, directory: &Directory) -> Vec<Domain> {
+    pub(crate) fn forwarding_domains(&self, directory: &Directory) -> Vec<Domain> {
         let own = self.owner_domain(directory);
         let written = self.entry.written_to(self.recipient_index).map(|address| &address.domain);
         let written = written.filter(|name| {

@@ -3,13 +3,13 @@
 //! Most messages are streamed from the store as they are. One that the server cannot take is
 //! converted in memory first. The stored message never changes, so each attempt decides anew.
 //!
-//! Signing comes after conversion, which would break the signature. A message that should be signed
-//! or rewritten is deferred if that fails, and never sent without.
+//! Signing comes after conversion, which would break the signature. A message is deferred if its
+//! author's signature or a rewrite fails, and never sent without.
 
 use crate::convert::{self, Limits};
 use crate::message_reader::MessageReader;
 use crate::origin::Origin;
-use crate::signing::Keyring;
+use crate::signers::Signers;
 use estafette_delivery::compose::BRIEF_HEADER_BYTES;
 use estafette_node::admission::{Claimant, Permit, Pool, offload};
 use estafette_queue::Rewrite;
@@ -34,7 +34,7 @@ pub(super) struct Prepared {
 /// The reply with which its recipients are deferred or refused.
 pub(super) async fn prepare(
     message: Outgoing,
-    reader: &MessageReader,
+    reader: &mut MessageReader,
     server: &Extensions,
     converting: (&Pool, Claimant),
     origin: Origin<'_>,
@@ -42,21 +42,21 @@ pub(super) async fn prepare(
     if has_large_header(&message) {
         offload().await;
     }
-    let unreadable = || Reply::new(451, (4, 3, 0), "Cannot read the queued message");
     let rewrite = origin.forwarders().and_then(|hops| hops.rewrite).filter(|_| !origin.keeps_sender);
     let may_sign = origin.may_sign();
     let fitted = fit(message, reader, server, converting, may_sign || rewrite == Some(Rewrite::Always)).await;
     let mut prepared = fitted.ok_or_else(unreadable)?;
     let breaks_dmarc = rewrite.is_some_and(|when| when == Rewrite::Always || prepared.memory.is_some());
     let message = &mut prepared.message;
+    if let Some(start) =
+        origin.list_fields.and_then(|list| list.apply(message.body.clone(), message.rest > 0))
+    {
+        message.body = start;
+    }
     let rewritten = if breaks_dmarc { replace_author(message, origin) } else { None };
-    if may_sign || (rewritten.is_some() && origin.keyring.is_some_and(Keyring::signs)) {
-        let digester = reader.digest(message).await.ok_or_else(unreadable)?;
+    if may_sign || rewritten.is_some() {
         // Making a first key is rare, and its future is large.
-        let fields = Box::pin(origin.signatures(digester, rewritten)).await;
-        if let Some(fields) = fields.map_err(|error| deferral("Cannot sign the message with DKIM", &error))? {
-            message.body.insert(0, fields.into());
-        }
+        Box::pin(sign(message, reader, origin, rewritten, converting.1)).await?;
     }
     let unverified = origin.unverified_authors(message);
     let sender = origin.rewritten_sender(&unverified).await;
@@ -68,6 +68,35 @@ pub(super) async fn prepare(
         return Err(Reply::new(550, (5, 7, 1), "Forwarding would authenticate an unverified From address"));
     }
     Ok(prepared)
+}
+
+/// Puts the signatures above the final header of `message`. `rewritten` is the domain of a From that this
+/// server has put in.
+async fn sign(
+    message: &mut Outgoing,
+    reader: &mut MessageReader,
+    origin: Origin<'_>,
+    rewritten: Option<Domain>,
+    claimant: Claimant,
+) -> Result<(), Reply> {
+    let Some(keyring) = origin.keyring.filter(|keyring| keyring.signs()) else { return Ok(()) };
+    let failure = |error| deferral("Cannot sign the message with DKIM", &error);
+    let mut digest = match reader.digest(message).await.ok_or_else(unreadable)?.finish() {
+        Ok(digest) => digest,
+        Err(error) if origin.is_written_here() => return Err(failure(error.into())),
+        Err(_) => return Ok(()),
+    };
+    let signers = Signers::of(origin, keyring, digest.header(), rewritten);
+    signers.add_feedback_id(message, reader, &mut digest).ok_or_else(unreadable)?;
+    let fields = signers.sign(keyring, digest, claimant).await.map_err(failure)?;
+    if !fields.is_empty() {
+        message.body.insert(0, fields.into());
+    }
+    Ok(())
+}
+
+fn unreadable() -> Reply {
+    Reply::new(451, (4, 3, 0), "Cannot read the queued message")
 }
 
 /// Whether the header does not end within [`BRIEF_HEADER_BYTES`].

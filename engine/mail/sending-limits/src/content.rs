@@ -7,11 +7,15 @@
 
 use crate::Limiter;
 use crate::admission::count;
+use crate::feedback::is_role;
+use crate::texts::SuspectText;
 use crate::usage::{DAY_MS, Subject};
 use bytes::Bytes;
+use estafette_directory::FORMAT_V0_2;
 use estafette_raft::NewBlob;
 use estafette_spam_checks::READ_MAX_BYTES;
 use estafette_spam_checks::state::ContactHash;
+use estafette_spam_filter::SuspectContent;
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address};
 use std::collections::HashSet;
@@ -38,7 +42,8 @@ impl Limiter {
     /// force when this returns.
     pub(crate) async fn score(&self, account: AccountId, remote: &[&Address], message: &NewBlob) -> bool {
         let settings = self.settings();
-        if !settings.enabled || settings.hijack_spam_recipients == 0 || remote.is_empty() {
+        let is_wanted = settings.hijack_spam_recipients > 0 || settings.hijack_spam_texts > 0;
+        if !settings.enabled || !is_wanted || remote.is_empty() {
             return false;
         }
         let (has_mailing, released_ms) = {
@@ -53,7 +58,7 @@ impl Limiter {
         let new = if has_mailing { contacts().collect() } else { self.new_contacts(account, remote) };
         // Most accounts write to a few known recipients a day, and need no scan.
         let threshold = settings.hijack_spam_recipients as usize;
-        if new.is_empty() && self.recipients_today(account) + remote.len() < threshold {
+        if new.is_empty() && (threshold == 0 || self.recipients_today(account) + remote.len() < threshold) {
             return false;
         }
         let Some(pieces) = beginning(message.clone()).await else {
@@ -61,12 +66,14 @@ impl Limiter {
             return false;
         };
         let is_whole = message.len() <= READ_MAX_BYTES as u64;
-        if !Arc::clone(&self.spam_filter).has_spam_content(account, pieces, is_whole).await {
-            count_scan("ham");
+        let content = Arc::clone(&self.spam_filter).suspect_content(account, pieces, is_whole).await;
+        let is_spam = content.as_ref().is_some_and(|content| content.is_spam);
+        count_scan(if is_spam { "spam" } else { "ham" });
+        let is_new_text = content.is_some_and(|content| self.count_text(account, remote, content));
+        if !is_spam && !is_new_text {
             return false;
         }
-        count_scan("spam");
-        {
+        if is_spam {
             let mut unreplicated = self.unreplicated.lock();
             let from_ms = released_ms.max(now_ms().saturating_sub(DAY_MS));
             let (new, known): (HashSet<_>, HashSet<_>) = contacts()
@@ -80,6 +87,25 @@ impl Limiter {
             tracing::warn!(%error, "cannot replicate the count of outgoing spam now");
         }
         self.hold_if_suspected(account).await;
+        is_spam
+    }
+
+    /// Counts a suspect text if it goes to a new recipient. Returns false if that changes nothing.
+    fn count_text(&self, account: AccountId, remote: &[&Address], content: SuspectContent) -> bool {
+        // People report the spam that they get to the abuse desks of its senders.
+        let is_person = |to: &&Address| !is_role(&to.to_string());
+        let people: Vec<&Address> = remote.iter().copied().filter(is_person).collect();
+        let is_counted =
+            self.settings().hijack_spam_texts > 0 && self.directory().read().format() >= FORMAT_V0_2;
+        if !is_counted || self.new_contacts(account, &people).is_empty() {
+            return false;
+        }
+        let text = SuspectText { time_ms: now_ms(), is_spam: content.is_spam, sketch: content.sketch };
+        if self.replicated.read().usage(Subject::Account(account)).is_some_and(|usage| usage.has_text(&text))
+        {
+            return false;
+        }
+        self.unreplicated.lock().add_text(account, text);
         true
     }
 }

@@ -6,11 +6,12 @@
 //! - Recipients and causes come only from the notice, because anybody may have written the rest.
 //! - The input is untrusted, and the result is only a claim. Time and memory are linear in its size.
 
+use estafette_delivery::lists::TOKEN_HEADER;
 use estafette_message::report::{recipients, unfold, values};
 use estafette_message_log::{QueueId, Reply};
 use estafette_mime::{Kind, Part, Structure, addresses, decode_text, decode_words, field_values};
 use estafette_smtp::BounceClass;
-use estafette_types::EnhancedStatus;
+use estafette_types::{Address, EnhancedStatus};
 
 /// How much of a report is read. The notice and the returned header come first.
 pub const REPORT_MAX_BYTES: usize = 256 * 1024;
@@ -22,6 +23,8 @@ const QUEUE_IDS_MAX: usize = 3;
 const RECEIVED_WORDS_MAX: usize = 16;
 /// The size of a cause, and of a decoded header.
 const TEXT_MAX_BYTES: usize = 400;
+/// The message log may have shortened a longer Message-ID.
+const MESSAGE_ID_MAX_BYTES: usize = 190;
 /// The most lines after an address in which its cause is looked for.
 const CAUSE_LINES_MAX: usize = 8;
 
@@ -52,12 +55,27 @@ pub struct Report {
     pub queue_ids: Vec<QueueId>,
     /// The Message-ID of the message, without angle brackets.
     pub message_id: Option<String>,
+    /// The newest token of a member of a mailing list in the returned header.
+    pub list_token: Option<String>,
     /// Whether the report returns any header.
     pub returns_header: bool,
     /// The queue ID that a reporting Postfix had given to the message.
     pub remote_id: Option<String>,
     /// Whether the report's last server has accepted it from a user or from another server.
     pub is_relayed: bool,
+}
+
+/// The message to which a bounce, a delay warning or an auto-reply responds, as that response claims.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Original {
+    /// Its Message-ID, without angle brackets.
+    pub message_id: String,
+    /// The queue IDs of this server's kind in the returned header, newest first.
+    pub queue_ids: Vec<QueueId>,
+    /// A header with its subject and its Message-ID, by which its thread is found.
+    pub header: String,
+    /// The From address of an auto-reply.
+    pub responder: Option<Address>,
 }
 
 /// The decoded texts of a report.
@@ -93,18 +111,52 @@ impl Report {
         Some(Report {
             cause,
             named,
-            queue_ids: returned
-                .split("(Estafette)")
-                .skip(1)
-                .filter_map(queue_id)
-                .take(QUEUE_IDS_MAX)
-                .collect(),
+            queue_ids: queue_ids(&returned),
             message_id: message_id
                 .map(|id| cut(id.trim_matches(['<', '>'])).to_owned())
                 .filter(|id| !id.is_empty()),
+            list_token: values(&returned, TOKEN_HEADER).next().map(|token| cut(token).to_owned()),
             returns_header: !returned.trim().is_empty(),
             remote_id: values(&fields, "X-Postfix-Queue-ID").next().map(str::to_owned),
             is_relayed: field_values(message, "Received").any(is_relay),
+        })
+    }
+}
+
+impl Original {
+    /// Reads the beginning of a message that has no envelope sender. Returns `None` unless it is a bounce, a
+    /// DSN or an auto-reply that names a whole Message-ID. A read receipt is none of these, because it can
+    /// arrive after the message log has forgotten its message.
+    pub fn parse(message: &[u8]) -> Option<Original> {
+        let message = message.get(..REPORT_MAX_BYTES).unwrap_or(message);
+        let lower = |name| header(message, name).to_lowercase();
+        if contains_any(&lower("Content-Type"), "disposition-notification|feedback-report") {
+            return None;
+        }
+        let Texts { prose, fields, returned } = Texts::of(message);
+        let is_dsn = !fields.trim().is_empty()
+            || contains_any(&lower("From"), DAEMONS)
+            || failures_in_prose(message, &prose).is_some();
+        let is_auto_reply = lower("Auto-Submitted").starts_with("auto-") || !lower("X-Autoreply").is_empty();
+        if !is_dsn && !is_auto_reply {
+            return None;
+        }
+        let returned = unfold(&returned);
+        let answered = header(message, "In-Reply-To");
+        // A line break or a size limit may have cut the ID.
+        let id = values(&returned, "Message-ID").next().unwrap_or(&answered).split_whitespace().next()?;
+        let id = id.strip_prefix('<')?.strip_suffix('>')?;
+        if id.is_empty() || id.len() > MESSAGE_ID_MAX_BYTES {
+            return None;
+        }
+        let own_subject = header(message, "Subject");
+        let subject = cut(values(&returned, "Subject").next().unwrap_or(&own_subject));
+        let authors = addresses(field_values(message, "From").next().unwrap_or_default(), 1);
+        Some(Original {
+            message_id: id.to_owned(),
+            queue_ids: queue_ids(&returned),
+            header: format!("Message-ID: <{id}>\r\nSubject: {subject}\r\n"),
+            responder: authors.first().filter(|_| !is_dsn).and_then(|author| Address::parse(author).ok()),
         })
     }
 }
@@ -233,6 +285,10 @@ fn reply(text: &str) -> Reply {
     Reply { host: String::new(), code, status, text: cut(&rest.join(" ")).to_owned() }
 }
 
+fn queue_ids(returned: &str) -> Vec<QueueId> {
+    returned.split("(Estafette)").skip(1).filter_map(queue_id).take(QUEUE_IDS_MAX).collect()
+}
+
 /// Reads the `id` clause from the rest of a `Received` header.
 fn queue_id(rest: &str) -> Option<QueueId> {
     let mut words = rest.split_whitespace().take(RECEIVED_WORDS_MAX).skip_while(|word| *word != "id");
@@ -294,6 +350,20 @@ mod tests {
         let bounce = "Subject: failure notice\n\n<a@example.net>:\n552 full\n<b@example.net>:\n553 gone\n\n\
             Received: by example.net\n\nFinal-Recipient: rfc822; c@example.net\nAction: failed\n";
         assert_eq!(named(bounce).unwrap(), ["a@example.net 552", "b@example.net 553"]);
+    }
+
+    #[test]
+    fn only_a_response_with_a_whole_message_id_names_its_original() {
+        for (message, expected) in [
+            ("From: mailer-daemon@a.example\n\nDelayed.\n\nMessage-ID: <1@b>\nSubject: x\n", Some("1@b")),
+            ("From: ann@a.example\nAuto-Submitted: auto-replied\nIn-Reply-To: <2@b>\n\nAway", Some("2@b")),
+            ("From: mailer-daemon@a.example\n\nFailed.\n\nMessage-ID: <1@\nb>\n", None),
+            ("From: mailer-daemon@a.example\n\nFailed.\n\nReceived: by b\n", None),
+            ("From: ann@a.example\nIn-Reply-To: <2@b>\n\nAway", None),
+        ] {
+            let found = Original::parse(message.as_bytes()).map(|original| original.message_id);
+            assert_eq!(found.as_deref(), expected, "{message}");
+        }
     }
 
     #[test]

@@ -110,7 +110,7 @@ fn split(address: &str) -> (&str, &str) {
     address.rsplit_once('@').unwrap_or((address, ""))
 }
 
-fn is_role(address: &str) -> bool {
+pub(crate) fn is_role(address: &str) -> bool {
     ROLES.iter().any(|role| role.eq_ignore_ascii_case(split(address).0))
 }
 

@@ -4,6 +4,7 @@
 //! content weighs less. A report that may be forged never triggers a hold.
 //! Detection continues under a confirmable hold, and replaces it when another rule matches.
 
+use crate::texts::TextCounts;
 use crate::usage::{Activity, DAY_MS, HISTORY_DAYS, HOUR_SLOTS, SLOT_MS, SentCounts, Subject};
 use crate::{Limiter, Settings};
 use estafette_directory::{Change, MailingEnd};
@@ -20,6 +21,11 @@ const KNOWN_PER_NEW: u32 = 2;
 /// With known recipients, spam must have gone to one in so many of all recipients. The share is small,
 /// because repeated mail to the same addresses dilutes it.
 const KNOWN_SPAM_ONE_IN: u32 = 20;
+/// So many texts that are nearly spam weigh as much as one that is spam.
+const NEARLY_SPAM_PER_SPAM: u32 = 3;
+/// Suspect texts must weigh as much as one spam in so many messages to new recipients. The filter is wrong
+/// about some of the many texts of a busy account.
+const SPAM_TEXT_ONE_IN: u32 = 7;
 
 /// The grounds for a hold.
 #[derive(Debug, PartialEq, Eq)]
@@ -38,7 +44,9 @@ fn suspicion(activity: &Activity, has_mailing: bool, settings: &Settings) -> Opt
     let burst = burst(activity, settings);
     let abuse = [
         windows.iter().find_map(|(counts, window)| bounces(counts, activity, window, settings)),
-        spam(&day, has_mailing || burst.is_some(), settings).or_else(|| known_spam(activity, settings)),
+        spam(&day, has_mailing || burst.is_some(), settings)
+            .or_else(|| known_spam(activity, settings))
+            .or_else(|| spam_texts(activity, settings)),
         crate::feedback::complaints(&day, settings),
     ];
     let is_confirmable = abuse.iter().all(Option::is_none);
@@ -87,6 +95,22 @@ fn known_spam(activity: &Activity, settings: &Settings) -> Option<String> {
     let all = activity.day.recipients.max(spam);
     (reaches(weight, settings.hijack_spam_recipients) && spam >= all / KNOWN_SPAM_ONE_IN)
         .then(|| format!("mail to {spam} of {all} recipients in the last 24 hours scored as spam"))
+}
+
+/// One text never matches, so a mailing that the filter dislikes is left to [`spam`]. Neither do texts
+/// of which none is spam, because a footer can give half the score to all mail of an honest account.
+fn spam_texts(activity: &Activity, settings: &Settings) -> Option<String> {
+    let TextCounts { spam, nearly_spam } = activity.texts;
+    if spam == 0 {
+        return None;
+    }
+    let weight = spam.saturating_add(nearly_spam / NEARLY_SPAM_PER_SPAM);
+    let messages_max = activity.day.messages.min(activity.day.new_recipients);
+    (reaches(weight, settings.hijack_spam_texts) && weight >= messages_max / SPAM_TEXT_ONE_IN).then(|| {
+        format!(
+            "{spam} different texts to new recipients in the last 24 hours scored as spam, and {nearly_spam} nearly"
+        )
+    })
 }
 
 impl Limiter {
@@ -201,6 +225,27 @@ mod tests {
         );
         assert!(verdict([30, 30, 0, 20], 500).unwrap().starts_with("mail to 20 of 30 new recipients"));
         assert_eq!(verdict([200, 200, 100, 200], 0).unwrap().split("; ").count(), 3);
+    }
+
+    #[test]
+    fn a_few_different_spam_texts_suffice_unless_the_account_is_busy() {
+        for (spam, nearly_spam, messages, is_held) in [
+            (3, 0, 3, true),
+            (1, 6, 20, true),
+            (2, 2, 4, false),
+            (0, 12, 12, false),
+            (1, 0, 19, false),
+            (3, 9, 150, false),
+        ] {
+            let day = SentCounts { messages, new_recipients: messages, ..SentCounts::default() };
+            let activity = Activity { day, texts: TextCounts { spam, nearly_spam }, ..Activity::default() };
+            let found = suspicion(&activity, false, &Settings::default());
+            assert_eq!(
+                found.map(|found| found.is_confirmable),
+                is_held.then_some(false),
+                "{spam} {nearly_spam}"
+            );
+        }
     }
 
     #[test]

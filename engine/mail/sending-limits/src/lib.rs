@@ -6,12 +6,13 @@
 //! - `usage` is the history of one account or domain. `machine` replicates it in the shared-state
 //!   group, and `replicate` proposes this node's counts once per second.
 //! - `hijack` decides from that history whether an account's outgoing mail must be held. `signals`
-//!   supplies refusals, and `content` spam scores.
+//!   supplies refusals, `content` spam scores, and `texts` the number of different texts that had them.
 //! - `dsn` reads complaints and late bounces, `feedback` matches them to sent mail, and `rates` sums them.
+//!   `backscatter` recognizes those about mail that was never sent.
 //! - `holds` makes the queue follow the holds in the directory, and `alert` announces them.
 //!
 //! Invariants:
-//! - A submission causes no proposal here, unless it is spam or triggers a hold.
+//! - A submission causes no proposal here, unless it is spam, or nearly so, or triggers a hold.
 //! - A limit is exact on one node. In a cluster, each node learns of the others' mail with a delay
 //!   of about one second.
 //! - A hold loses no mail: a held message is sent, is returned with a DSN, or is purged on request.
@@ -28,6 +29,7 @@
 
 mod admission;
 mod alert;
+mod backscatter;
 mod content;
 mod declared_metrics;
 mod dsn;
@@ -39,11 +41,12 @@ mod rates;
 mod replicate;
 mod settings;
 mod signals;
+mod texts;
 mod usage;
 
 pub use admission::{Admission, Exceeded, Reserved};
 pub use declared_metrics::METRICS;
-pub use dsn::{REPORT_MAX_BYTES, Report};
+pub use dsn::{Original, REPORT_MAX_BYTES, Report};
 pub use feedback::{Handling, Reporter};
 pub use holds::QueueUpdate;
 pub use machine::{UsageMachine, UsageView};

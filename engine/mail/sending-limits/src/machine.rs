@@ -5,6 +5,7 @@
 //! memory.
 
 use crate::rates::{Days, Outcomes, Rated};
+use crate::texts::SuspectText;
 use crate::usage::{DAY_MS, SentCounts, Subject, Usage};
 use bytes::Bytes;
 use estafette_model::SendingOutcomes;
@@ -34,13 +35,16 @@ pub(crate) struct Batch {
     #[cbor(n(4), default)] pub(crate) reports: Vec<Reported>,
     /// The known recipients of spam. Each of these subjects is also in `counts`.
     #[cbor(n(5), default)] pub(crate) known_spam: BTreeMap<Subject, u32>,
+    /// The suspect texts for new recipients. They require the cluster format of version 0.2.
+    #[n(6)] pub(crate) texts: Option<Vec<(AccountId, SuspectText)>>,
 }
 
 impl Batch {
     /// The subjects whose usage the batch changes.
     pub(crate) fn subjects(&self) -> BTreeSet<Subject> {
         let reported = self.reports.iter().map(|report| Subject::Account(report.account));
-        self.counts.keys().copied().chain(reported).collect()
+        let authors = self.texts.iter().flatten().map(|(account, _)| Subject::Account(*account));
+        self.counts.keys().copied().chain(reported).chain(authors).collect()
     }
 }
 
@@ -162,6 +166,10 @@ impl State {
         rated.extend(
             batch.outcomes.iter().map(|(of, outcomes)| self.outcomes.add(of, batch.time_ms, *outcomes)),
         );
+        for (account, text) in batch.texts.iter().flatten() {
+            let text = SuspectText { time_ms: text.time_ms.min(batch.time_ms), ..text.clone() };
+            self.usage.entry(Subject::Account(*account)).or_default().add_text(text);
+        }
         for report in &batch.reports {
             let usage = self.usage.entry(Subject::Account(report.account)).or_default();
             if usage.note_report(report.mailbox, batch.time_ms) {
@@ -291,6 +299,7 @@ mod tests {
             outcomes: BTreeMap::new(),
             reports: Vec::new(),
             known_spam: BTreeMap::new(),
+            texts: None,
         })
     }
 
@@ -306,7 +315,7 @@ mod tests {
             is_proven: false,
         }];
         let (counts, outcomes, known_spam) = Default::default();
-        Command::Add(Batch { node, time_ms, counts, outcomes, reports, known_spam })
+        Command::Add(Batch { node, time_ms, counts, outcomes, reports, known_spam, texts: None })
     }
 
     #[test]

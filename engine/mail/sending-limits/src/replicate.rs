@@ -6,10 +6,12 @@
 use crate::Limiter;
 use crate::machine::{Batch, Command, Reported, State};
 use crate::rates::Rated;
+use crate::texts::SuspectText;
 use crate::usage::{SentCounts, Subject};
 use estafette_model::SendingOutcomes;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_raft::{Error, Proposal};
+use estafette_types::AccountId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,6 +22,8 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 const BATCH_SUBJECTS_MAX: usize = 10_000;
 /// The most reports that wait for a batch. Further ones are not counted.
 const REPORTS_MAX: usize = 10_000;
+/// The most suspect texts that wait for a batch. Further ones are not counted.
+const TEXTS_MAX: usize = 1_000;
 
 /// Each map has at most one entry for each sender or receiver.
 #[derive(Default)]
@@ -32,6 +36,8 @@ pub(crate) struct Unreplicated {
     outcomes: BTreeMap<Rated, SendingOutcomes>,
     /// Readers do not see these, because only the machine knows which are repetitions.
     reports: Vec<Reported>,
+    /// The same holds for these.
+    texts: Vec<(AccountId, SuspectText)>,
     /// Proposed again, unchanged, until it is committed.
     proposed: Option<Batch>,
     last_batch_ms: u64,
@@ -91,6 +97,14 @@ impl Unreplicated {
         }
     }
 
+    pub(crate) fn add_text(&mut self, account: AccountId, text: SuspectText) {
+        if self.texts.len() < TEXTS_MAX {
+            // A pending count causes a batch.
+            self.add(Subject::Account(account), SentCounts::default());
+            self.texts.push((account, text));
+        }
+    }
+
     /// The batch to propose: the previous one if its outcome is unknown.
     fn next_batch(&mut self, node: u64, now_ms: u64) -> Option<Batch> {
         if self.proposed.is_none()
@@ -104,7 +118,8 @@ impl Unreplicated {
             let outcomes =
                 std::iter::from_fn(|| self.outcomes.pop_first()).take(BATCH_SUBJECTS_MAX).collect();
             let reports = std::mem::take(&mut self.reports);
-            let batch = Batch { node, time_ms, counts, outcomes, reports, known_spam };
+            let texts = (!self.texts.is_empty()).then(|| std::mem::take(&mut self.texts));
+            let batch = Batch { node, time_ms, counts, outcomes, reports, known_spam, texts };
             self.proposed = Some(batch);
             self.last_batch_ms = time_ms;
         }

@@ -77,6 +77,10 @@ settings! {
         /// The first-time recipients of spam that trigger a hold. A known recipient counts as half.
         #[scope(Cluster)]
         pub hijack_spam_recipients: u32 = 20,
+        /// The different texts to first-time recipients that trigger a hold if they score as spam. A text
+        /// with half the score counts as a third.
+        #[scope(Cluster), between(0, 20)]
+        pub hijack_spam_texts: u32 = 3,
         /// The complaints from `feedback_loops` that trigger a hold, if they are 1% of a day's
         /// recipients. Other complaints must be twice as many, and 10% of the recipients.
         #[scope(Cluster)]

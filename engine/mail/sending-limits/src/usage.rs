@@ -4,6 +4,7 @@
 //! A window consists of the current slot and its predecessors, so it is up to five minutes shorter
 //! than its name says. These types are stored in rows and in the Raft log.
 
+use crate::texts::{SuspectText, SuspectTexts, TextCounts};
 use estafette_directory::{Directory, SendingLimit, SendingLimits};
 pub use estafette_model::SentCounts;
 use estafette_record::{Decode, Encode};
@@ -81,6 +82,8 @@ pub struct Activity {
     pub busiest_day: u32,
     /// The known recipients of spam in the last 24 hours. They are not part of `day.spam_recipients`.
     pub(crate) known_spam: u32,
+    /// The different suspect texts that went to new recipients in the last 24 hours.
+    pub(crate) texts: TextCounts,
     /// The part of `hour` that comes from reports which may be forged.
     pub(crate) unproven_hour: SentCounts,
     /// The part of `day` that comes from reports which may be forged.
@@ -123,11 +126,22 @@ pub(crate) struct Usage {
     #[cbor(n(3), default)] unproven: BTreeMap<u64, SentCounts>,
     /// The known recipients of spam, for some of the keys of `slots`.
     #[cbor(n(4), default)] known_spam: BTreeMap<u64, u32>,
+    /// The suspect texts of the last 24 hours, if there are any.
+    #[n(5)] texts: Option<SuspectTexts>,
 }
 
 impl Usage {
     pub(crate) fn is_empty(&self) -> bool {
-        self.slots.is_empty() && self.days.is_empty() && self.reported.is_empty()
+        self.slots.is_empty() && self.days.is_empty() && self.reported.is_empty() && self.texts.is_none()
+    }
+
+    /// Returns whether a text like this one has been counted with at least its score.
+    pub(crate) fn has_text(&self, text: &SuspectText) -> bool {
+        self.texts.as_ref().is_some_and(|texts| texts.covers(text))
+    }
+
+    pub(crate) fn add_text(&mut self, text: SuspectText) {
+        self.texts.get_or_insert_default().add(text);
     }
 
     /// Notes a report, and returns whether it is the first about its mailbox in 24 hours.
@@ -172,6 +186,7 @@ impl Usage {
             }
         }
         self.days.retain(|day, _| day.saturating_add(HISTORY_DAYS) > time_ms / DAY_MS);
+        self.texts.take_if(|texts| !texts.expire(time_ms));
         self.reported.retain(|_, at| at.saturating_add(DAY_MS) > time_ms);
     }
 
@@ -179,6 +194,7 @@ impl Usage {
     pub(crate) fn take_recent(&mut self) -> Usage {
         self.unproven.clear();
         self.known_spam.clear();
+        self.texts = None;
         Usage { slots: std::mem::take(&mut self.slots), ..Usage::default() }
     }
 
@@ -211,6 +227,8 @@ impl Usage {
                 activity.unproven_hour = activity.unproven_hour.plus(unproven);
             }
         }
+        let since_ms = from_ms.max(now_ms.saturating_sub(DAY_MS));
+        activity.texts = self.texts.as_ref().map(|texts| texts.count(since_ms)).unwrap_or_default();
         Activity { busiest_day: self.days.values().copied().fold(earlier, u32::max), ..activity }
     }
 }

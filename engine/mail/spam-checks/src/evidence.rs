@@ -1,6 +1,10 @@
 //! The input of the stages: the SMTP session, the message, lookup results and the shared state.
 
+use crate::attribution::{Attribution, Variant};
 use crate::bayes::Prediction;
+use crate::candidates::Role;
+use crate::identity::Identity;
+use crate::memory::Recalled;
 use crate::phishing::Finding;
 use crate::rules::Hit;
 use crate::state::{DomainHash, Reputation};
@@ -205,8 +209,10 @@ pub enum ListResponse {
 /// A response of a DNS blocklist other than "not listed".
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listing {
-    /// The client's address, or a linked domain.
+    /// The client's address, or a domain of the message.
     pub name: String,
+    /// The way in which the message uses the domain. It has no meaning for a client.
+    pub role: Role,
     /// The zone of the list, without an access key.
     pub list: String,
     /// The return code and its meaning.
@@ -235,7 +241,7 @@ pub struct Lookups {
     pub names: Answer<Vec<String>>,
     /// The responses of the DNSBLs about the client.
     pub dnsbl: Listings,
-    /// The responses of the URIBLs about the linked domains.
+    /// The responses of the URIBLs about the domains of the message.
     pub uribl: Listings,
     /// Whether the sender's domain can receive mail.
     pub accepts_mail: Answer<bool>,
@@ -266,6 +272,8 @@ pub struct Bulk {
     pub is_distributed: bool,
     /// Whether a client that sent an unauthenticated copy hit a spamtrap.
     pub has_spamtrap_hit: bool,
+    /// The variant of the text that several unrelated senders without a history have sent.
+    pub spam_variant: Option<Variant>,
 }
 
 /// The evidence from the cluster's shared state.
@@ -273,25 +281,35 @@ pub struct Bulk {
 pub struct History {
     /// The campaign of the message.
     pub bulk: Option<Bulk>,
+    /// What the text says about its sender. It is `None` until the cluster format of version 0.2 is active.
+    pub attribution: Option<Attribution>,
     /// The name and the campaign of the attachment with the most recipients.
     pub bulk_file: Option<(String, Bulk)>,
     /// The name and the campaign of an image that accompanies the text.
     pub bulk_picture: Option<(String, Bulk)>,
     /// The classifier's prediction, or `None` if it has too little training data.
     pub bayes: Option<Prediction>,
-    /// The reputation of the authenticated domain.
+    /// The sender, if anything has authenticated.
+    pub identity: Option<Identity>,
+    /// What the site has seen of that sender.
     pub reputation: Option<Reputation>,
+    /// Whether the From address is not authenticated, although its domain is known to authenticate its mail.
+    pub expects_authentication: bool,
     /// Whether the envelope sender's domain authenticated earlier mail and has no bad reputation.
     pub was_authenticated: bool,
     /// Whether the client is in `filter.allow_clients`, which exempts it from bulk counts.
     pub is_allowed_client: bool,
     /// Whether the client recently hit a spamtrap.
     pub has_spamtrap_hit: bool,
-    /// The names of the attachments that users reported as spam.
+    /// The reports of users on the content, the links and the sender.
+    pub reports: Recalled,
+    /// The host and the weight of each subscribed feed that lists the text.
+    pub feeds: Vec<(String, u16)>,
+    /// The names of the attachments that users reported as spam under version 0.1.0.
     pub reported_files: Vec<String>,
     /// The names of the attachments whose hashes are on the denylist.
     pub denied_files: Answer<Vec<String>>,
-    /// Whether users reported the same content from the same From address as spam.
+    /// Whether users reported the same content from the same From address under version 0.1.0.
     pub is_reported: bool,
 }
 

@@ -4,7 +4,7 @@
 //! concerned, says each thing once, and tells the reader what they can do. It states only what a
 //! stage observed. Names that come from a message are shortened and made safe to display.
 
-use crate::verdict::{BAYES, Class, DENYLIST, Effect, Rounded, StageResult, Verdict};
+use crate::verdict::{BAYES, Class, DENYLIST, Effect, FLOOD, Rounded, SENDER_DECISION, StageResult, Verdict};
 pub use estafette_model::Advice;
 use estafette_model::{Phrase, phrase};
 
@@ -45,7 +45,7 @@ fn owner_advice<'a>(
     report: &str,
 ) -> String {
     let is_unauthenticated = results.any(|result| match result.stage.as_str() {
-        "dmarc" => result.effect != Effect::Failed,
+        "dmarc" | crate::stages::FORGED => result.effect != Effect::Failed,
         _ => result.description.is("spf-fail"),
     });
     match verdict.decided_by.as_deref() {
@@ -55,6 +55,7 @@ fn owner_advice<'a>(
         Some(DENYLIST) => {
             "To receive such mail, remove the entry or ask your administrator to do so.".to_owned()
         }
+        Some(SENDER_DECISION | FLOOD) => format!("To receive this sender's mail in the inbox, {report}."),
         Some("spamtrap") => "To receive this sender's mail without delay, allowlist the sender.".to_owned(),
         _ if is_unauthenticated => format!(
             "If the message is genuine, {report}, and ask the sender to correct their SPF and DKIM \
@@ -71,6 +72,7 @@ fn administrator_advice(verdict: &Verdict, stage: Option<&str>) -> String {
             "remove the entry with `estafette filter policy --unlist ENTRY`".to_owned()
         }
         Some(crate::stages::MILTER) => "ask the operator to adjust that milter".to_owned(),
+        Some(SENDER_DECISION) => "undo the owner's decision with `estafette filter sender undo`".to_owned(),
         Some("antivirus") => "release the message with `estafette filter quarantine release`".to_owned(),
         Some(BAYES) => "relax the bayes stage with `estafette filter policy --bayes-sensitivity N` \
                         (1 is strict, 7 is lenient)"

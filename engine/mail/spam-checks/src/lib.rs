@@ -32,15 +32,21 @@
 
 pub mod antivirus;
 pub mod attachment_hashes;
+pub mod attribution;
 pub mod backscatter;
 pub mod bayes;
 pub mod builtin_rules;
+pub mod candidates;
 pub mod evidence;
 pub mod explain;
+pub mod feed;
 mod fold;
+pub mod identity;
+pub mod memory;
 pub mod network;
 pub mod ocr;
 pub mod phishing;
+pub mod received;
 pub mod rules;
 mod runs;
 pub mod signed;

@@ -59,15 +59,65 @@ pub struct EffectivePolicy {
     pub listed: Option<ListMatch>,
 }
 
-/// A match in a recipient's allowlist, denylist or auto-allowlist.
+/// A match in a recipient's allowlist, denylist or history of senders.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ListMatch {
     /// This allowlist entry matches.
     Allowed(String),
     /// This denylist entry matches.
     Denied(String),
-    /// The recipient has written to the sender, who is authenticated. This only lowers the score.
-    AutoAllowlisted,
+    /// No list names the sender, but it has this standing with the recipient.
+    History(Standing),
+}
+
+/// What a recipient's history says about the sender of a message (decision 162).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Standing {
+    /// The recipient has moved its mail into Junk, where this message goes too.
+    Reported,
+    /// The recipient has moved its mail out of Junk. The message is ham, unless it has a listed link.
+    Rescued,
+    /// The recipient has written to it. This only lowers the score.
+    Correspondent,
+    /// The recipient reads and keeps its mail. This only lowers the score.
+    Regular,
+    /// It is one of too many first-time senders, so the message goes to Junk.
+    Flood,
+}
+
+impl Standing {
+    /// Returns the name of the stage by which a policy disables this standing.
+    pub fn stage(self) -> &'static str {
+        match self {
+            Standing::Reported | Standing::Rescued => SENDER_DECISION,
+            Standing::Correspondent | Standing::Regular => AUTO_ALLOWLIST,
+            Standing::Flood => FLOOD,
+        }
+    }
+
+    /// Returns the points that the standing takes off the score.
+    fn credit(self) -> f64 {
+        match self {
+            Standing::Correspondent => CORRESPONDENT_CREDIT,
+            Standing::Regular => REGULAR_CREDIT,
+            Standing::Reported | Standing::Rescued | Standing::Flood => 0.0,
+        }
+    }
+
+    /// Returns whether the sender has earned leniency with the recipient.
+    pub fn is_good(self) -> bool {
+        self.credit() > 0.0
+    }
+
+    fn description(self) -> Phrase {
+        match self {
+            Standing::Reported => phrase!("sender-reported"),
+            Standing::Rescued => phrase!("sender-rescued"),
+            Standing::Correspondent => phrase!("written"),
+            Standing::Regular => phrase!("sender-regular"),
+            Standing::Flood => phrase!("flood"),
+        }
+    }
 }
 
 impl ListMatch {
@@ -75,7 +125,7 @@ impl ListMatch {
         match self {
             ListMatch::Allowed(_) => "allowlist",
             ListMatch::Denied(_) => DENYLIST,
-            ListMatch::AutoAllowlisted => AUTO_ALLOWLIST,
+            ListMatch::History(standing) => standing.stage(),
         }
     }
 
@@ -83,7 +133,7 @@ impl ListMatch {
         match self {
             ListMatch::Allowed(entry) => phrase!("allowed", entry = entry),
             ListMatch::Denied(entry) => phrase!("denied", entry = entry),
-            ListMatch::AutoAllowlisted => phrase!("written"),
+            ListMatch::History(standing) => standing.description(),
         }
     }
 }
@@ -102,6 +152,12 @@ impl EffectivePolicy {
     pub fn counts(&self, stage: &str) -> bool {
         let is_on = |stage: &str| !self.off.iter().any(|off| off == stage);
         stage.split('+').all(is_on) && (stage != BULK_STRICT || is_on(BULK))
+    }
+
+    /// Returns the sender's standing with the recipient, if its stage is enabled.
+    pub fn standing(&self) -> Option<Standing> {
+        let Some(ListMatch::History(standing)) = self.listed else { return None };
+        self.counts(standing.stage()).then_some(standing)
     }
 }
 
@@ -127,18 +183,38 @@ pub struct Verdict {
     #[n(4)] pub reason: Phrase,
 }
 
+impl Verdict {
+    /// Returns whether the message is spam only because of the recipient's own history. Such a message goes
+    /// to Junk whatever the policy does with spam.
+    pub fn is_unwanted(&self) -> bool {
+        self.class == Class::Spam && matches!(self.decided_by.as_deref(), Some(SENDER_DECISION | FLOOD))
+    }
+}
+
 /// The name of the stage whose score is scaled by [`LEVELS`].
 pub(crate) const BAYES: &str = "bayes";
 
 /// The name of the denylist stage, which cannot be disabled.
 pub const DENYLIST: &str = "denylist";
 
-/// The name of the stage that favours the addresses to which a recipient has written.
-const AUTO_ALLOWLIST: &str = "auto_allowlist";
-/// What that stage takes off the score.
+/// The name of the stage that scores a sender by the history of the site.
+pub(crate) const REPUTATION: &str = "reputation";
+/// The name of the stage that favours the senders whom a recipient answers, or whose mail it keeps.
+pub const AUTO_ALLOWLIST: &str = "auto_allowlist";
+/// The name of the stage that follows a recipient's last move of a sender's mail into or out of Junk.
+pub const SENDER_DECISION: &str = "sender_decision";
+/// The name of the stage that keeps a flood of first-time senders out of the inbox.
+pub const FLOOD: &str = "flood";
+
+/// The points that a sender earns with a good reputation at the site, with a recipient who keeps its mail,
+/// and with one who has written to it.
+pub(crate) const SITE_CREDIT: f64 = 2.0;
+const REGULAR_CREDIT: f64 = 2.0;
 const CORRESPONDENT_CREDIT: f64 = 3.0;
-/// The highest phishing score at which it does so. Wording alone cannot exceed this.
-const CORRESPONDENT_PHISHING_MAX: f64 = 3.5;
+/// The most points that both histories together take off a score.
+const CREDIT_MAX: f64 = 4.0;
+/// The highest phishing score at which they do so. Wording alone cannot exceed this.
+const CREDIT_PHISHING_MAX: f64 = 3.5;
 
 /// Displays a number with at most two decimals and no trailing zeros.
 pub(crate) struct Rounded(pub(crate) f64);
@@ -166,20 +242,34 @@ enum Basis<'a> {
     Score,
 }
 
-/// Returns the points that a message loses because the recipient has written to its sender. `results`
-/// are those of the enabled stages. A listed link or a high phishing score cancels the credit, because
-/// such mail typically comes from a correspondent's hijacked mailbox.
-fn correspondent_credit<'a>(
-    mut results: impl Iterator<Item = &'a StageResult>,
+fn is_listed_link(result: &StageResult) -> bool {
+    result.stage == "uribl" && matches!(result.effect, Effect::Score(score) if score > 0.0)
+}
+
+/// Returns whether a result cancels all credit for a history, because such mail typically comes from the
+/// hijacked mailbox of a known sender.
+fn is_alarming(result: &StageResult) -> bool {
+    let is_high = matches!(result.effect, Effect::Score(score) if score > CREDIT_PHISHING_MAX);
+    is_listed_link(result) || (result.stage == PHISHING && is_high)
+}
+
+/// Removes the credit for the site's history from the results of a message, if one of them is alarming.
+pub(crate) fn cancel_site_credit(results: &mut Vec<StageResult>) {
+    if results.iter().any(is_alarming) {
+        results.retain(|result| result.stage != REPUTATION || result.effect != Effect::Score(-SITE_CREDIT));
+    }
+}
+
+/// Returns the points that a message loses because of the recipient's own history. `results` are those of
+/// the enabled stages.
+fn own_credit<'a>(
+    mut results: impl Iterator<Item = &'a StageResult> + Clone,
     policy: &EffectivePolicy,
 ) -> f64 {
-    let is_alarming = |result: &StageResult| match result.stage.as_str() {
-        "uribl" => score_of(result, policy) > 0.0,
-        PHISHING => score_of(result, policy) > CORRESPONDENT_PHISHING_MAX,
-        _ => false,
-    };
-    let is_correspondent = policy.listed == Some(ListMatch::AutoAllowlisted) && policy.counts(AUTO_ALLOWLIST);
-    if is_correspondent && !results.any(is_alarming) { CORRESPONDENT_CREDIT } else { 0.0 }
+    let Some(standing) = policy.standing().filter(|_| !results.clone().any(is_alarming)) else { return 0.0 };
+    let site =
+        results.find(|result| result.stage == REPUTATION).map_or(0.0, |result| -score_of(result, policy));
+    standing.credit().min(CREDIT_MAX - site)
 }
 
 /// Returns the class, the total score and the basis for the results of the enabled stages.
@@ -189,7 +279,8 @@ fn weigh<'a: 'b, 'b>(
 ) -> (Class, f64, Basis<'b>) {
     let rounded = |score: f64| (score * 100.0).round() / 100.0;
     let sum = rounded(results.clone().map(|result| score_of(result, policy)).sum());
-    let score = rounded(sum - correspondent_credit(results.clone(), policy));
+    let score = rounded(sum - own_credit(results.clone(), policy));
+    let is_rescued = policy.standing() == Some(Standing::Rescued) && !results.clone().any(is_listed_link);
     let virus = results.clone().find(|result| result.effect == Effect::Virus);
     let deciding = results.find(|result| matches!(result.effect, Effect::Allow | Effect::Deny));
     let spam_if = |is_spam| if is_spam { Class::Spam } else { Class::Ham };
@@ -199,12 +290,15 @@ fn weigh<'a: 'b, 'b>(
         (Some(virus), ..) => (Class::Virus, Basis::StageResult(virus)),
         (_, Some(listed @ ListMatch::Allowed(_)), _) => (Class::Ham, Basis::ListMatch(listed)),
         (_, Some(listed @ ListMatch::Denied(_)), _) => (Class::Spam, Basis::ListMatch(listed)),
+        (_, Some(listed), _) if is_rescued => (Class::Ham, Basis::ListMatch(listed)),
         (.., Some(result)) => (spam_if(result.effect == Effect::Deny), Basis::StageResult(result)),
-        // The credit is the reason where it has made the difference.
-        (_, Some(listed), _) if score < policy.threshold && sum >= policy.threshold => {
-            (Class::Ham, Basis::ListMatch(listed))
+        _ if score >= policy.threshold => (Class::Spam, Basis::Score),
+        (_, Some(listed @ ListMatch::History(Standing::Reported | Standing::Flood)), _) => {
+            (Class::Spam, Basis::ListMatch(listed))
         }
-        _ => (spam_if(score >= policy.threshold), Basis::Score),
+        // The credit is the reason where it has made the difference.
+        (_, Some(listed), _) if sum >= policy.threshold => (Class::Ham, Basis::ListMatch(listed)),
+        _ => (Class::Ham, Basis::Score),
     };
     (class, score, basis)
 }
@@ -217,8 +311,8 @@ pub fn class_of<'a>(
     weigh(results.into_iter().filter(|result| policy.counts(&result.stage)), policy).0
 }
 
-/// Computes a recipient's verdict. A virus takes precedence, then the allowlist or the denylist, then
-/// a stage that decides alone, and finally the total score.
+/// Computes a recipient's verdict. A virus takes precedence, then the allowlist or the denylist, a rescue
+/// by the recipient, a stage that decides alone, the total score, and finally a report or a flood.
 pub fn decide<'a>(
     results: impl IntoIterator<Item = &'a StageResult, IntoIter: Clone>,
     policy: &EffectivePolicy,
@@ -264,9 +358,12 @@ pub fn status_header(results: &[StageResult], policy: &EffectivePolicy, verdict:
     );
     let mut is_first = true;
     let results = results.iter().filter(|result| policy.counts(&result.stage));
-    let credit = correspondent_credit(results.clone(), policy);
+    let credit = own_credit(results.clone(), policy);
     if credit > 0.0 {
         let _ = write!(field, "{AUTO_ALLOWLIST}: {}", Rounded(-credit));
+        is_first = false;
+    } else if let Some(stage @ (SENDER_DECISION | FLOOD)) = verdict.decided_by.as_deref() {
+        let _ = write!(field, "{stage}: {}", if verdict.is_unwanted() { "denied" } else { "allowed" });
         is_first = false;
     }
     for result in results {
@@ -313,6 +410,32 @@ mod tests {
         StageResult { stage: stage.to_owned(), effect, description: format!("{stage} matched").into() }
     }
 
+    fn with(standing: Standing) -> EffectivePolicy {
+        EffectivePolicy { listed: Some(ListMatch::History(standing)), ..EffectivePolicy::default() }
+    }
+
+    #[test]
+    fn a_rescue_outweighs_everything_but_a_virus_and_a_listed_link() {
+        for (stage, effect, class) in [
+            ("dmarc", Effect::Deny, Class::Ham),
+            ("uribl", Effect::Score(0.0), Class::Ham),
+            ("uribl", Effect::Score(2.0), Class::Spam),
+            ("antivirus", Effect::Virus, Class::Virus),
+        ] {
+            let results = [result(PHISHING, Effect::Score(9.0)), result(stage, effect)];
+            assert_eq!(decide(&results, &with(Standing::Rescued)).class, class, "{stage}");
+        }
+    }
+
+    #[test]
+    fn a_report_decides_only_what_would_otherwise_be_ham() {
+        let policy = with(Standing::Reported);
+        assert!(decide(&[], &policy).is_unwanted());
+        assert!(!decide(&[result("a", Effect::Score(7.0))], &policy).is_unwanted());
+        let disabled = EffectivePolicy { off: vec![SENDER_DECISION.to_owned()], ..policy };
+        assert_eq!(decide(&[], &disabled).class, Class::Ham);
+    }
+
     #[test]
     fn numbers_are_shown_to_a_hundredth() {
         let shown = [7.0, -0.0, -0.5, 0.1 + 0.2, 12.05, 0.999].map(|number| Rounded(number).to_string());
@@ -346,8 +469,7 @@ mod tests {
 
     #[test]
     fn a_correspondent_gets_a_bounded_credit_unless_the_message_is_alarming() {
-        let policy =
-            EffectivePolicy { listed: Some(ListMatch::AutoAllowlisted), ..EffectivePolicy::default() };
+        let policy = with(Standing::Correspondent);
         for (stage, effect, class, score) in [
             ("rules", Effect::Score(4.0), Class::Ham, 6.0),
             ("rules", Effect::Score(5.0), Class::Spam, 7.0),
@@ -355,6 +477,7 @@ mod tests {
             (PHISHING, Effect::Score(3.5), Class::Ham, 5.5),
             (PHISHING, Effect::Score(4.0), Class::Spam, 9.0),
             ("reported_hash", Effect::Deny, Class::Spam, 2.0),
+            (REPUTATION, Effect::Score(-SITE_CREDIT), Class::Ham, 5.0 - CREDIT_MAX),
         ] {
             let verdict = decide(&[result("a", Effect::Score(5.0)), result(stage, effect)], &policy);
             assert_eq!((verdict.class, verdict.score), (class, score), "{stage}");

@@ -40,8 +40,10 @@ impl SpamFilter {
     /// Returns the forward-confirmed host name of a client, for an external filter.
     #[crate::boxed]
     pub async fn client_name(&self, client: std::net::IpAddr) -> Option<String> {
-        let network = self.network_for(self.settings().allow_clients.contain(client))?;
-        network.client_name(client).await
+        if self.skips_client_checks(client, None) {
+            return None;
+        }
+        self.network()?.client_name(client).await
     }
 
     /// Decides whether to accept a message whose virus scan may have been inconclusive. The

@@ -9,7 +9,7 @@
 //! and corrected. The reasons for a rejection are handed to the caller, for the message log.
 
 use super::{MailTransaction, PolicyOwner, ResolvedRecipient, greylist, spamtrap};
-use crate::{SpamFilter, encode_results, encode_verdict};
+use crate::{Relay, SpamFilter, encode_results, encode_verdict};
 use estafette_directory::{FilterScope, matches_entry};
 use estafette_model::{Phrase, phrase};
 use estafette_smtp::Reply;
@@ -33,6 +33,17 @@ pub struct Caller<'a> {
     pub sender: &'a ReversePath,
     /// Receives the reasons if a check rejects or defers the mail.
     pub refusal: &'a OnceLock<Refusal>,
+}
+
+impl<'a> Caller<'a> {
+    /// Returns the transaction with the client that a trusted relay names in place of the relay.
+    #[must_use]
+    pub fn behind(&self, relay: Option<&'a Relay>) -> Caller<'a> {
+        match relay.and_then(Relay::client) {
+            Some(named) => Caller { client: named.address, hello: &named.hello, ..*self },
+            None => Caller { ..*self },
+        }
+    }
 }
 
 /// The reasons for a rejection or deferral, in the encoding of the message log.
@@ -138,6 +149,7 @@ impl SpamFilter {
         let may_write = match self.denylisted_client(caller.client) {
             Some(refused) => Err(refused),
             None if config.allow_clients.contain(caller.client)
+                || config.trusted_relays.contain(caller.client)
                 || self.allowlisted_client(caller.client).is_some() =>
             {
                 Ok(())
@@ -150,6 +162,12 @@ impl SpamFilter {
     /// Returns the entry of the cluster's allowlist that matches the client's IP address.
     pub(crate) fn allowlisted_client(&self, client: IpAddr) -> Option<String> {
         entry_for(client, self.directory.read().filter_policy(FilterScope::Cluster)?.allow).cloned()
+    }
+
+    /// Returns the entry of the cluster's denylist that matches the client that a trusted relay names.
+    pub(crate) fn denylisted_behind(&self, relay: Option<&Relay>) -> Option<String> {
+        let client = relay?.client()?.address;
+        entry_for(client, self.directory.read().filter_policy(FilterScope::Cluster)?.deny).cloned()
     }
 
     /// Returns a rejection if the cluster's denylist matches the client's IP address.

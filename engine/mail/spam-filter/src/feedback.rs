@@ -8,18 +8,20 @@
 
 use super::scan::author_of;
 use crate::SpamFilter;
+use crate::implicit_ham::is_flagged;
+use crate::memory::{ReportedMessage, significant_files};
 use bytes::Bytes;
 use estafette_delivery::compose::Text;
 use estafette_directory::FORMAT_V0_2;
 use estafette_mailbox::{AccountRef, FlagChange, Keyword, MailboxRef, SpecialUse, read};
+use estafette_mailfile::names::special_name;
 use estafette_mailstore::{Error, FeedbackObserver};
 use estafette_message_log::QueueId;
 use estafette_node::job::{Done, Job, Jobs};
 use estafette_spam_checks::bayes::Excerpt;
-use estafette_spam_checks::network::is_domain;
 use estafette_spam_checks::sketch::{Checksum, Checksums, counted_files};
 use estafette_spam_checks::state::{Audience, Complaint, Event, Feedback, Scope};
-use estafette_spam_checks::{Attachment, Message, READ_MAX_BYTES};
+use estafette_spam_checks::{Message, READ_MAX_BYTES};
 use estafette_storage::{BlobHash, now_ms};
 use estafette_types::{AccountId, UidSet};
 use parking_lot::Mutex;
@@ -34,8 +36,6 @@ pub const AUTHENTICATED_DOMAIN_HEADER: &str = "X-Authenticated-Domain";
 const REPORTED_MAX: usize = 50;
 /// The most actions that wait for the filter. Further ones train nothing.
 const WAITING_MAX: usize = 10_000;
-/// Smaller attachments (by encoded size) are too generic to be recorded as spam.
-const SIGNIFICANT_FILE_MIN_BYTES: usize = 256;
 /// The campaign of a message of up to this age may still be in the journal of the node that received it.
 const RECENT_MS: u64 = 10_000;
 /// How often a report waits for the campaign of a recent message, and how long each time.
@@ -48,6 +48,8 @@ struct Reported {
     at: AccountRef,
     blob: BlobHash,
     size: u64,
+    /// Whether the message is, or was until now, in Junk or in the quarantine.
+    is_held: bool,
     /// How often the report has waited for the campaign.
     waits: u32,
 }
@@ -178,7 +180,7 @@ impl SpamFilter {
         match action {
             UserAction::Moved { from, to, uids } => {
                 tokio::task::spawn_blocking(move || {
-                    if let Some(report) = Report::by_move(self.use_of(from), self.use_of(to))
+                    if let Some(report) = Report::by_move(self.use_of(from), self.use_of_target(to))
                         && let Err(error) = self.mark(to, &uids, report)
                     {
                         tracing::warn!(%error, "cannot train on a moved message");
@@ -187,7 +189,8 @@ impl SpamFilter {
             }
             UserAction::Marked { at, uids, report } => {
                 tokio::task::spawn_blocking(move || {
-                    if let Err(error) = self.mark(at, &uids, report) {
+                    let is_held = self.use_of(at) == Some(SpecialUse::Junk);
+                    if let Err(error) = self.report_all(at, &uids, report, is_held) {
                         tracing::warn!(%error, "cannot train on a reported message");
                     }
                 });
@@ -205,18 +208,38 @@ impl SpamFilter {
             .and_then(|(_, row)| row.special_use)
     }
 
-    /// Records a report for up to 50 messages of a mailbox, and returns their number. Blocks.
+    /// Returns the use of a mailbox into which mail was moved. Some mail clients have a Trash or a Junk
+    /// folder of their own, without a special use. A move into it discards the mail, and rescues nothing.
+    fn use_of_target(&self, at: MailboxRef) -> Option<SpecialUse> {
+        let names = read::names(self.mail.store(), at.owner()).ok()?;
+        let (name, row) = names.into_iter().find(|(_, row)| row.mailbox == Some(at.mailbox))?;
+        let is_discarding = matches!(name.as_str().split('/').find_map(special_name), Some("Trash" | "Junk"));
+        row.special_use.or(is_discarding.then_some(SpecialUse::Trash))
+    }
+
+    /// Records a report for up to 50 messages that were moved or released into a mailbox, and returns their
+    /// number. Blocks.
     ///
     /// # Errors
     /// If a message cannot be read. The others are reported nevertheless.
     pub fn mark(self: &Arc<Self>, at: MailboxRef, uids: &UidSet, marked: Report) -> Result<usize, Error> {
+        self.report_all(at, uids, marked, true)
+    }
+
+    fn report_all(
+        self: &Arc<Self>,
+        at: MailboxRef,
+        uids: &UidSet,
+        marked: Report,
+        is_held: bool,
+    ) -> Result<usize, Error> {
         let uids: Vec<_> = uids.iter().take(REPORTED_MAX).collect();
         let messages = read::messages_of(self.mail.store(), at, &uids)?;
         // A report is not retried, so the messages that have arrived are used even after a failure.
         let _ = self.mail.prefetch(at.owner(), messages.iter().map(|message| message.row.blob));
         let mut result = Ok(messages.len());
         for read::Message { row, .. } in &messages {
-            let reported = Reported { at: at.owner(), blob: row.blob, size: row.size, waits: 0 };
+            let reported = Reported { at: at.owner(), blob: row.blob, size: row.size, is_held, waits: 0 };
             result = self.report(reported, marked, None).and(result);
         }
         result
@@ -258,7 +281,7 @@ impl SpamFilter {
         marked: Report,
         has_receipt: Option<bool>,
     ) -> Result<(), Error> {
-        let Reported { at, blob, size, waits } = reported;
+        let Reported { at, blob, size, is_held, waits } = reported;
         let account = at.account;
         let pieces = self.mail.store().blob_with_len(blob, size).read(0..size.min(READ_MAX_BYTES as u64))?;
         let bytes = self.without_spam_tag(pieces);
@@ -281,8 +304,18 @@ impl SpamFilter {
             Report::Ham => (false, true),
             Report::Withdrawn { was_spam } => (was_spam, false),
         };
+        let identity = self.identity_of_stored(&message).filter(|_| has_receipt || !is_learned);
+        // Only spam can be rescued. A mail client may set `$NotJunk` on everything that its own filter passes.
+        let is_confirmation = marked == Report::Ham && !is_held && !is_flagged(&message);
+        let of_sender = if is_confirmation { Report::Withdrawn { was_spam: true } } else { marked };
+        // The same text can come from several senders, so this precedes the test for a repeated report.
+        if let Some(identity) = identity.as_ref().filter(|_| waits == 0) {
+            self.record_move(account, identity, of_sender);
+        }
+        let remembered = ReportedMessage { account, blob, message: &message, has_receipt };
         // Some mail clients both set the keyword and move the message.
         if is_learned && self.state.read().training().is_reported(by, name, is_spam) {
+            self.remember(remembered, marked);
             return Ok(());
         }
         let excerpt = is_learned.then(|| Excerpt::of_stored(&message));
@@ -299,20 +332,31 @@ impl SpamFilter {
         };
         if has_receipt || !is_learned {
             (feedback.files, feedback.campaigns) = self.checksums_and_campaigns(&message);
+            if self.has_memory() {
+                // The reports under version 0.1.0 can still be contradicted and withdrawn.
+                let state = self.state.read();
+                feedback.files.retain(|file| marked != Report::Spam && state.has_former_checksum(file));
+            }
             let is_recent = id.is_some_and(|id| now_ms().saturating_sub(id.time_ms()) < RECENT_MS);
             if is_learned && feedback.campaigns.is_empty() && is_recent && waits < CAMPAIGN_WAITS_MAX {
                 Arc::clone(self).report_after_campaign(reported, marked);
                 return Ok(());
             }
-            self.report_domain(account, &message, marked, &feedback.campaigns);
+            if let Some(identity) = &identity {
+                self.report_sender(account, identity.site_name(), of_sender, &feedback.campaigns);
+                if let Some(name) = identity.hosted_name() {
+                    self.report_sender(account, name, of_sender, &[]);
+                }
+            }
         }
+        self.remember(remembered, marked);
         self.publish(Event::Reported(Box::new(feedback)));
         Ok(())
     }
 
     /// Returns the customer for which alone the reports of an account count, until another one agrees.
     /// The only customer of a server has nobody to harm.
-    fn confinement(&self, account: AccountId) -> Option<u64> {
+    pub(crate) fn confinement(&self, account: AccountId) -> Option<u64> {
         let is_confined = {
             let directory = self.directory.read();
             directory.format() >= FORMAT_V0_2 && !directory.has_one_customer()
@@ -334,32 +378,26 @@ impl SpamFilter {
             });
             found.map(|(campaign, _)| campaign).collect()
         };
-        // Images are often shared logos, and small files can be identical by chance.
-        let is_significant =
-            |file: &&Attachment<'_>| !file.is_image() && file.encoded_bytes() >= SIGNIFICANT_FILE_MIN_BYTES;
-        let files = message.files().iter().filter(is_significant).map(Checksum::of_attachment);
+        let files = significant_files(message).map(Checksum::of_attachment);
         let marked_whole = checksums.of_author(&author_of(message));
         (files.chain([marked_whole]).collect(), campaigns)
     }
 
-    /// Makes or withdraws a complaint against the authenticated domain of a message.
-    fn report_domain(&self, account: AccountId, message: &Message<'_>, marked: Report, campaigns: &[u64]) {
-        // Forged headers were not removed from a header section that exceeds the read limit.
-        let is_endless = message.header().len() >= READ_MAX_BYTES;
-        match (
-            message.field(AUTHENTICATED_DOMAIN_HEADER).filter(|domain| is_domain(domain) && !is_endless),
-            marked,
-        ) {
-            (Some(domain), Report::Spam) => self.publish(Event::Complained(Complaint {
+    /// Counts a report in the site's history of the sender `name`.
+    fn report_sender(&self, account: AccountId, name: String, marked: Report, campaigns: &[u64]) {
+        match marked {
+            Report::Spam => self.publish(Event::Complained(Complaint {
                 account: account.0,
-                domain,
+                domain: name,
                 campaigns: campaigns.to_vec(),
                 confined_to: self.confinement(account),
             })),
-            (Some(domain), Report::Ham | Report::Withdrawn { was_spam: true }) => {
-                self.publish(Event::ComplaintWithdrawn(account.0, domain))
+            Report::Ham => {
+                self.publish(Event::ComplaintWithdrawn(account.0, name.clone()));
+                self.endorse(name);
             }
-            _ => {}
+            Report::Withdrawn { was_spam: true } => self.publish(Event::ComplaintWithdrawn(account.0, name)),
+            Report::Withdrawn { was_spam: false } => {}
         }
     }
 

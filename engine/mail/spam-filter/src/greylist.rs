@@ -11,6 +11,7 @@ use crate::SpamFilter;
 use estafette_model::phrase;
 use estafette_smtp::Reply;
 use estafette_spam_checks::evidence::AuthResult;
+use estafette_spam_checks::identity::address_name;
 use estafette_spam_checks::network::is_domain;
 use estafette_spam_checks::registrable_domain;
 use estafette_spam_checks::state::{Audience, Event, GreylistStatus, Reputation, Triplet};
@@ -65,8 +66,9 @@ impl SpamFilter {
         if is_authorized {
             triplet = Triplet::new(caller.client, Some(&domain), sender, recipient);
         }
+        let name = if self.is_shared_domain(&domain) { address_name(sender) } else { domain };
         let may_be_exempt =
-            transaction.sender != Some(Sender::Unauthenticated) && !self.has_bad_reputation(&domain);
+            transaction.sender != Some(Sender::Unauthenticated) && !self.has_bad_reputation(&name);
         if may_be_exempt && !self.has_waited(&triplet) {
             if transaction.postponed.len() < POSTPONED_MAX {
                 transaction.postponed.push(triplet);
@@ -80,8 +82,8 @@ impl SpamFilter {
         self.check_triplet(triplet)
     }
 
-    /// Decides the recipients that were postponed at RCPT, now that the authenticated domain is
-    /// known.
+    /// Decides the recipients that were postponed at RCPT, now that the name of the `authenticated` sender
+    /// is known.
     ///
     /// # Errors
     /// A 451 reply if a triplet has to wait, and the sender is unauthenticated or has a bad
@@ -93,7 +95,7 @@ impl SpamFilter {
         authenticated: Option<&str>,
     ) -> Result<(), Reply> {
         let is_exempt = || match authenticated {
-            Some(domain) => !self.has_bad_reputation(domain),
+            Some(name) => !self.has_bad_reputation(name),
             None => transaction.sender == Some(Sender::Authorized),
         };
         if transaction.postponed.is_empty() || is_exempt() {
@@ -119,6 +121,7 @@ impl SpamFilter {
             AuthResult::Pass => Sender::Authorized,
             // Mailing services use a subdomain for bounces, and sign with another name.
             _ if registrable_domain(domain) != domain
+                || self.is_shared_domain(domain)
                 || self.reputation(domain, Audience::Everybody).is_some() =>
             {
                 Sender::MaySign
@@ -154,7 +157,8 @@ impl SpamFilter {
 }
 
 impl SpamFilter {
-    /// Returns the current reputation of a domain. Takes the read lock of the shared state.
+    /// Returns the current reputation of a domain, or of an address at a shared one.
+    /// Takes the read lock of the shared state.
     pub(crate) fn reputation(&self, domain: &str, audience: Audience) -> Option<Reputation> {
         self.state.read().reputation(domain, audience, now_ms())
     }

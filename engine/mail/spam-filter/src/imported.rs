@@ -1,4 +1,5 @@
-//! Samples ham and spam from imported mailboxes, so that a migrated site starts trained.
+//! Samples ham and spam from imported mailboxes, so that a migrated site starts trained, and with a history
+//! of its senders.
 //!
 //! An import only notes its account. When the import has come to rest, a node with the account's
 //! shard samples the newest messages. The notes are kept in memory, and a restart loses them.
@@ -74,39 +75,57 @@ async fn sample(spam_filter: Arc<SpamFilter>, account: AccountId) -> Option<bool
     // The samples of the previous account count towards the caps only when they are committed.
     spam_filter.flush().await.ok()?;
     let sampled = tokio::task::spawn_blocking(move || {
-        [true, false].into_iter().try_for_each(|is_spam| spam_filter.learn_imported(at, is_spam))
+        let kept = spam_filter.import_candidates(at, Folder::Kept)?;
+        spam_filter.seed_histories(at, &kept, &spam_filter.import_candidates(at, Folder::Sent)?)?;
+        spam_filter.learn_imported(at, spam_filter.import_candidates(at, Folder::Junk)?, true)?;
+        spam_filter.learn_imported(at, kept, false)
     });
     let log = |error: &Error| tracing::warn!(%error, "cannot train on imported mail");
     Some(sampled.await.is_ok_and(|result| result.inspect_err(log).is_ok()))
 }
 
-/// Returns whether a mailbox holds spam or kept mail, or `None` if it holds neither.
-fn holds_spam(name: &MailboxName, special_use: Option<SpecialUse>) -> Option<bool> {
-    // An import below a folder gives its mailboxes no special use.
-    match (special_use, name.as_str().split('/').find_map(special_name)) {
-        _ if name.is_hidden() => None,
-        (Some(SpecialUse::Junk), _) => Some(true),
-        (None, Some("Junk")) => {
-            (name.as_str().rsplit('/').next().and_then(special_name) == Some("Junk")).then_some(true)
+/// The kinds of folders that are sampled.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Folder {
+    Junk,
+    Kept,
+    Sent,
+}
+
+impl Folder {
+    fn of(name: &MailboxName, special_use: Option<SpecialUse>) -> Option<Folder> {
+        // An import below a folder gives its mailboxes no special use.
+        match (special_use, name.as_str().split('/').find_map(special_name)) {
+            _ if name.is_hidden() => None,
+            (Some(SpecialUse::Junk), _) => Some(Folder::Junk),
+            (None, Some("Junk")) => (name.as_str().rsplit('/').next().and_then(special_name) == Some("Junk"))
+                .then_some(Folder::Junk),
+            (Some(SpecialUse::Sent), _) | (None, Some("Sent")) => Some(Folder::Sent),
+            (None | Some(SpecialUse::Archive), None) => Some(Folder::Kept),
+            _ => None,
         }
-        (None | Some(SpecialUse::Archive), None) => Some(false),
-        _ => None,
     }
+}
+
+/// Returns whether a stored message has passed through this server's filter.
+pub(crate) fn is_delivered_here(message: &Message<'_>) -> bool {
+    message.field("X-Queue-ID").is_some_and(|id| QueueId::parse(id.trim()).is_some())
 }
 
 impl SpamFilter {
     pub(crate) fn note_import(&self, account: AccountId) {
-        if self.learns_ham() {
+        if self.settings().enabled {
             self.imports.lock().insert(account, Instant::now());
         }
     }
 
-    /// Returns the messages that may be sampled as one class, the newest first. Blocks.
-    fn import_candidates(&self, at: AccountRef, is_spam: bool) -> Result<Vec<MessageRow>, Error> {
+    /// Returns the messages that may be sampled from one kind of folder, the newest first. Blocks.
+    fn import_candidates(&self, at: AccountRef, folder: Folder) -> Result<Vec<MessageRow>, Error> {
+        let is_spam = folder == Folder::Junk;
         let store = self.mail.store();
         let mut rows = Vec::new();
         let mut names = read::names(store, at)?;
-        names.retain(|(name, row)| holds_spam(name, row.special_use) == Some(is_spam));
+        names.retain(|(name, row)| Folder::of(name, row.special_use) == Some(folder));
         names.sort_by_key(|(name, _)| !name.is_inbox());
         for mailbox in names.iter().filter_map(|(_, row)| Some(at.mailbox(row.mailbox?))).take(MAILBOXES_MAX)
         {
@@ -126,7 +145,7 @@ impl SpamFilter {
         }
         // Unread mail may be spam that the old filter missed. Some sources have no flags at all.
         let is_read = |row: &MessageRow| row.flags.has(SystemFlags::SEEN);
-        if !is_spam && rows.iter().any(is_read) {
+        if folder == Folder::Kept && rows.iter().any(is_read) {
             rows.retain(is_read);
         }
         rows.sort_by_key(|row| Reverse(row.internal_date_ms));
@@ -135,7 +154,12 @@ impl SpamFilter {
     }
 
     /// Publishes as many samples of one class as the account has room for. Blocks.
-    fn learn_imported(&self, at: AccountRef, is_spam: bool) -> Result<(), Error> {
+    fn learn_imported(
+        &self,
+        at: AccountRef,
+        candidates: Vec<MessageRow>,
+        is_spam: bool,
+    ) -> Result<(), Error> {
         let account = at.account.0;
         let customer = self.training_customer(at.account);
         let is_vouched = self.directory.read().has_one_customer();
@@ -143,7 +167,7 @@ impl SpamFilter {
         if room == 0 || !self.learns_ham() {
             return Ok(());
         }
-        for MessageRow { blob, size, .. } in self.import_candidates(at, is_spam)? {
+        for MessageRow { blob, size, .. } in candidates {
             // The filter does not wait for cold mail.
             if !self.mail.store().can_read(&blob) {
                 continue;
@@ -156,7 +180,7 @@ impl SpamFilter {
                 .concat();
             let parsed = Message::read(&bytes, size <= READ_MAX_BYTES as u64);
             let message = Checksum::of(parsed.body());
-            if parsed.field("X-Queue-ID").is_some_and(|id| QueueId::parse(id.trim()).is_some())
+            if is_delivered_here(&parsed)
                 || (!is_spam && is_flagged(&parsed))
                 || self.state.read().training().is_known(account, message)
             {

@@ -4,14 +4,17 @@
 //! - `envelope_checks`, `greylist` and `spamtrap` decide at connect and at RCPT.
 //! - `scan` runs all stages on a message, on the threads of `pool`. `rescan` completes the scan of
 //!   a large message, and `antivirus` calls clamd and the OCR program.
+//! - `relay` finds the client behind a trusted relay, and `lookups` chooses what is asked of the DNS.
 //! - `phishing` gives the phishing checks the names of the recipients' domains and colleagues.
 //! - `submitted` scans the mail of users for viruses, and decides for whom it is filtered.
 //! - `outgoing` scores the content of submitted mail, for hijack detection.
 //! - `policy` turns the result into a disposition for each recipient.
+//! - `history` keeps what the site and each user have seen of a sender.
 //! - `reject` decides whether a policy rejects a message during SMTP.
 //! - `update` downloads signed updates of the rules, and `status` reports on them.
 //! - `feedback` trains the filter from users' spam and ham reports, and `implicit_ham` from the
 //!   mail that they send, answer and keep. `refit` rebuilds the classifier in the background.
+//! - `memory` remembers reports for 30 days, and `feeds` exchanges their checksums with other sites.
 //! - `journal` and `replicate` carry events to the shared-state group, whose machine is `state`.
 //! - `logged` encodes results and verdicts for the message log.
 //! - `clawback`, `challenge` and `expiry` are background tasks on stored spam.
@@ -34,11 +37,15 @@ mod declared_metrics;
 mod envelope_checks;
 mod expiry;
 mod feedback;
+mod feeds;
 mod greylist;
+mod history;
 mod implicit_ham;
 mod imported;
 mod journal;
 mod logged;
+mod lookups;
+mod memory;
 mod options;
 mod outgoing;
 mod phishing;
@@ -48,6 +55,7 @@ mod private_clients;
 mod record;
 mod refit;
 mod reject;
+mod relay;
 mod replicate;
 mod rescan;
 mod scan;
@@ -58,6 +66,7 @@ mod state;
 mod stats;
 mod status;
 mod submitted;
+mod threads;
 mod update;
 
 pub use antivirus::Unscanned;
@@ -68,18 +77,20 @@ pub use feedback::{AUTHENTICATED_DOMAIN_HEADER, FeedbackQueue, Report};
 pub use greylist::MailTransaction;
 pub use logged::{decode_results, decode_verdict, encode_results, encode_verdict};
 pub use options::{Marking, TAG_HEADER};
+pub use outgoing::SuspectContent;
 pub use phishing::read_phishing;
 pub use policy::{Disposition, Group, PolicyOwner, ResolvedRecipient};
 pub use record::Record;
+pub use relay::Relay;
 pub use scan::{ScanInput, ScanResult};
 pub use scanner_probe::{ScannerState, test_scanner};
-pub use settings::Settings;
+pub use settings::{FeedSettings, Settings};
 pub use state::{StateMachine, StateView};
-pub use stats::stage_seconds;
+pub use stats::{record_stage_run, stage_seconds};
 
 use arc_swap::ArcSwap;
 use estafette_boxed::boxed;
-use estafette_delivery::{Acceptor, SentObserver};
+use estafette_delivery::Acceptor;
 use estafette_directory::View;
 use estafette_mailstore::MailStore;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
@@ -87,8 +98,8 @@ use estafette_spam_checks::network::Network;
 use estafette_spam_checks::ocr::Ocr;
 use estafette_spam_checks::phishing::{Phishing, PhishingError};
 use estafette_spam_checks::rules::{RuleError, Rules};
-use estafette_spam_checks::state::{ContactHash, Event, Limits};
-use estafette_types::{AccountId, Address, DomainId};
+use estafette_spam_checks::state::{Event, Limits};
+use estafette_types::{AccountId, DomainId};
 use journal::Journal;
 use parking_lot::Mutex;
 use pool::WorkerPool;
@@ -121,12 +132,17 @@ pub struct SpamFilter {
     pending_since: Mutex<Option<Instant>>,
     /// The last spamtrap hit of each client on this node, in ms since 1970.
     spamtrap_hits: Cache<IpAddr, u64>,
+    changes: history::Changes,
+    newcomers: history::Newcomers,
     ham_budget: Mutex<implicit_ham::Budget>,
     /// The accounts whose imported mail is still to be sampled, each with the time of its last batch.
     imports: Mutex<std::collections::HashMap<AccountId, Instant>>,
     rules: ArcSwap<Rules>,
     phishing: ArcSwap<Phishing>,
     updates: update::Updates,
+    links: memory::LinkCache,
+    feeds: feeds::Feeds,
+    published: feeds::Published,
     organizations: Cache<DomainId, phishing::CachedOrganization>,
     /// The DNS resolver, started on first use; `None` if the system has no name servers.
     network: ArcSwap<OnceLock<Option<Arc<Network>>>>,
@@ -174,11 +190,16 @@ impl SpamFilter {
             sharing: tokio::sync::Mutex::default(),
             pending_since: Mutex::default(),
             spamtrap_hits: Cache::new(spamtrap::HITS_MAX),
+            changes: history::Changes::default(),
+            newcomers: history::Newcomers::default(),
             ham_budget: Mutex::default(),
             imports: Mutex::default(),
             rules: ArcSwap::from_pointee(rules),
             phishing: ArcSwap::from_pointee(phishing),
             updates: update::Updates::default(),
+            links: memory::LinkCache::default(),
+            feeds: feeds::Feeds::default(),
+            published: feeds::Published::default(),
             organizations: Cache::new(phishing::CACHED_MAX),
             network: ArcSwap::default(),
             reader: Ocr::find(&config.ocr),
@@ -187,6 +208,7 @@ impl SpamFilter {
             scanner_changed: Arc::default(),
         });
         spam_filter.load_stored_update();
+        spam_filter.load_stored_feeds();
         Ok(spam_filter)
     }
 
@@ -201,13 +223,16 @@ impl SpamFilter {
         replicate::start(self, jobs);
         feedback::start(self, feedback, jobs);
         clawback::start(self, jobs);
+        history::start(self, acceptor.clone(), jobs);
         challenge::start(self, acceptor, jobs);
         self.watch("filter-rules-reload", &self.settings().rules, jobs, |spam_filter, path| {
             read_rules(path).map(|new| spam_filter.rules.store(Arc::new(new)))
         });
         self.watch("phishing-rules-reload", &self.settings().phishing, jobs, SpamFilter::reload_phishing);
         update::start(self, net, jobs);
+        feeds::start(self, net, jobs);
         status::serve(self);
+        threads::serve(self);
         scanner_probe::start(self, jobs);
         refit::start(&self.state, jobs);
         implicit_ham::start(self, jobs);
@@ -234,6 +259,7 @@ impl SpamFilter {
             self.scanner_changed.notify_one();
         }
         self.updates.follow(&old, &new);
+        self.feeds.follow(&old, &new);
     }
 
     /// The local replica of the shared state.
@@ -382,19 +408,5 @@ impl WatchedFile {
         *self.modified.lock() = Some(now);
         tracing::info!(%file, "filter rules reloaded");
         Ok(Done)
-    }
-}
-
-/// Adds remote recipients to the sender's auto-allowlist, except those of the sender's own domain.
-impl SentObserver for SpamFilter {
-    fn sent(&self, account: AccountId, to: &Address) {
-        let is_own = {
-            let directory = self.directory.read();
-            let domain = directory.account(account).and_then(|account| account.domain);
-            domain.is_some() && directory.domain_named(&to.domain).map(|domain| domain.id) == domain
-        };
-        if !is_own {
-            self.publish(Event::MailSent(ContactHash::new(account.0, &to.to_string())));
-        }
     }
 }

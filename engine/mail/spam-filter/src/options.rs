@@ -72,6 +72,7 @@ impl SpamFilter {
                 "spamtrap" => !settings.spamtraps.is_empty(),
                 "dnsbl" => !settings.dnsbl.is_empty(),
                 "uribl" => !settings.uribl.is_empty(),
+                "feeds" => !settings.feeds.is_empty(),
                 "ocr" => self.reader.is_some(),
                 "challenge" => !settings.release_url.is_empty(),
                 _ => true,

@@ -15,9 +15,9 @@ use estafette_directory::{
 use estafette_mailbox::{MailboxName, SpecialUse, Target};
 use estafette_model::{Phrase, phrase};
 use estafette_spam_checks::stages;
-use estafette_spam_checks::state::ContactHash;
 use estafette_spam_checks::verdict::{
-    Class, DENYLIST, Effect, EffectivePolicy, ListMatch, StageResult, Verdict, class_of, decide,
+    AUTO_ALLOWLIST, Class, DENYLIST, Effect, EffectivePolicy, ListMatch, StageResult, Standing, Verdict,
+    class_of, decide,
 };
 use estafette_types::{AccountId, Address, DomainId, ForwardPath};
 
@@ -275,10 +275,11 @@ impl SpamFilter {
         let impersonation = scan.forgery_warning(&policy).or(impersonation);
         let services =
             owner.account().and_then(|account| Some(self.directory.read().account(account)?.services));
-        let for_others = self.forwarding_policy(scan, sender, owner, services);
+        let for_others = self.forwarding_policy(scan, sender, owner, services, policy.standing());
         let may_forward = for_others.is_none_or(|policy| class_of(&results, &policy) == Class::Ham);
         if let Some(account) = owner.account() {
-            self.apply_personal_bayes(&mut results, scan, account);
+            self.apply_own_reports(&mut results, &scan.reports, account);
+            self.apply_personal_bayes(&mut results, scan, account, policy.standing());
         }
         if let Some(services) = services {
             results.retain(|result| counts_for(result, services));
@@ -287,6 +288,7 @@ impl SpamFilter {
         let disposition = match verdict.class {
             Class::Ham => Disposition::Deliver,
             Class::Virus => Disposition::Quarantine,
+            Class::Spam if verdict.is_unwanted() => Disposition::Junk,
             Class::Spam => match self.spam_disposition(owner) {
                 Disposition::Delete if resolved.is_shared => Disposition::Junk,
                 disposition => disposition,
@@ -322,12 +324,14 @@ impl SpamFilter {
         sender: &str,
         owner: PolicyOwner,
         services: Option<Services>,
+        standing: Option<Standing>,
     ) -> Option<EffectivePolicy> {
         let domain = {
             let directory = self.directory.read();
             let account = owner.account()?;
             let has_policy = directory.filter_policy(FilterScope::Account(account)).is_some();
-            if services.is_none_or(|services| services.filter) && !has_policy {
+            let is_rescued = standing == Some(Standing::Rescued);
+            if services.is_none_or(|services| services.filter) && !has_policy && !is_rescued {
                 return None;
             }
             directory.account(account).and_then(|account| account.domain)
@@ -365,16 +369,24 @@ impl SpamFilter {
         is_filtered.then(|| self.policy_with_lists(scan, sender, PolicyOwner::Account(account)))
     }
 
-    /// Replaces the Bayes result with one that includes the account's own training.
-    fn apply_personal_bayes(&self, results: &mut [StageResult], scan: &ScanResult, account: AccountId) {
+    /// Replaces the Bayes result with one that includes the account's own training, and the sender's
+    /// `standing` with the account.
+    fn apply_personal_bayes(
+        &self,
+        results: &mut [StageResult],
+        scan: &ScanResult,
+        account: AccountId,
+        standing: Option<Standing>,
+    ) {
         let Some((sample, of_all)) = &scan.bayes else { return };
-        let Some(own) = self.state.read().training().classify_for(account.0, sample, of_all) else {
-            return;
-        };
-        if let Some(result) = results.iter_mut().find(|result| result.stage == "bayes") {
-            let (effect, description) = stages::bayes_result(&own, scan.is_in_good_standing);
+        let Some(result) = results.iter_mut().find(|result| result.stage == "bayes") else { return };
+        let is_known = standing.is_some_and(Standing::is_good);
+        if let Some(own) = self.state.read().training().classify_for(account.0, sample, of_all) {
+            let (effect, description) = stages::bayes_result(&own, scan.is_in_good_standing || is_known);
             result.effect = effect;
             result.description = phrase!("bayes-own", part = description);
+        } else if is_known {
+            (result.effect, result.description) = stages::bayes_result(of_all, true);
         }
     }
 
@@ -406,6 +418,9 @@ impl SpamFilter {
         owner: PolicyOwner,
         policy: &EffectivePolicy,
     ) -> Option<ListMatch> {
+        if let Some(entry) = scan.denylisted_client.clone() {
+            return Some(ListMatch::Denied(entry));
+        }
         if let Some(entry) = scan.allowlisted_client.clone().filter(|_| policy.counts("allowlist")) {
             return Some(ListMatch::Allowed(entry));
         }
@@ -434,16 +449,7 @@ impl SpamFilter {
         }
         drop(directory);
         let account = owner.account()?;
-        let state = &self.state;
-        let has_written = |address: &str| {
-            !address.is_empty() && state.read().has_written(&ContactHash::new(account.0, address))
-        };
-        // Nobody has chosen these addresses, so the mere absence of a failed check is not enough.
-        let is_author_proven = scan.is_author_authenticated || scan.trusted_sealer.is_some();
-        let is_sender_proven = scan.is_sender_authenticated && !scan.is_sender_forged && !scan.is_forged;
-        let knows =
-            || (is_author_proven && has_written(&scan.author)) || (is_sender_proven && has_written(sender));
-        run.timed("auto_allowlist", knows).then_some(ListMatch::AutoAllowlisted)
+        run.timed(AUTO_ALLOWLIST, || self.standing(scan, sender, account, policy)).map(ListMatch::History)
     }
 
     /// Decides the disposition of the copy that reaches `account` through the envelope recipient `address`.

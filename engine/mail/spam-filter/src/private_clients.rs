@@ -27,7 +27,9 @@ struct Counts {
 impl SpamFilter {
     /// Counts a message that has arrived on port 25.
     pub fn count_client(&self, client: IpAddr) {
-        let is_exempt = self.exempts_by_default() && self.settings().allow_clients.contain(client);
+        let is_exempt = self.exempts_by_default()
+            && self.settings().allow_clients.contain(client)
+            && !self.is_trusted_relay(client);
         let mut counts = self.private_clients.0.lock();
         if counts.all >= MESSAGES_MAX {
             counts.all /= 2;

@@ -1,9 +1,13 @@
-//! Records a delivered message in the shared state: its campaign and its sender's reputation.
+//! Records a delivered message in the shared state: its campaign and its sender's history.
 
 use crate::stats::{count_result, count_verdict};
 use crate::{Caller, ScanResult, SpamFilter};
+use estafette_directory::FORMAT_V0_2;
+use estafette_spam_checks::Message;
+use estafette_spam_checks::attribution::Attribution;
+use estafette_spam_checks::evidence::History;
 use estafette_spam_checks::stages::{self, Prospect};
-use estafette_spam_checks::state::{CampaignCopy, CampaignRef, DomainUpdate, Event, Trigger};
+use estafette_spam_checks::state::{CampaignCopy, CampaignRef, Event, Trigger};
 use estafette_spam_checks::verdict::{Class, EffectivePolicy, Verdict, class_of};
 use estafette_types::AccountId;
 use std::collections::BTreeSet;
@@ -31,10 +35,14 @@ impl SpamFilter {
         let mut events = Vec::new();
         if !accounts.is_empty() {
             let is_wanted = !recipients.is_empty() && recipients.iter().all(|one| is_ham(&one));
-            if let Some(domain) = scan.authenticated.clone().filter(|_| is_wanted) {
-                let ham = u32::try_from(accounts.len()).unwrap_or(u32::MAX);
-                events.push(Event::Domain(DomainUpdate { domain, ham, complained: None }));
+            if is_wanted {
+                events.extend(self.site_history_events(&scan, accounts.len()));
             }
+            let is_no_spam =
+                |(verdict, _): &&(&Verdict, &[u64])| verdict.class == Class::Ham || verdict.is_unwanted();
+            let reached = recipients.iter().filter(is_no_spam).flat_map(|(_, accounts)| *accounts);
+            self.record_delivery(&scan, &sender, message, &reached.copied().collect());
+            events.extend(self.memory_events(std::mem::take(&mut scan.observed), &scan.reports, is_wanted));
             // A copy that was filed as spam at once needs no clawback.
             let in_inbox = recipients.iter().filter(is_ham).flat_map(|(_, accounts)| *accounts);
             let in_inbox: BTreeSet<u64> = in_inbox.chain(&indirect).copied().collect();
@@ -68,7 +76,7 @@ impl SpamFilter {
             };
             prospects.iter().find(is_spam).map(|prospect| prospect.trigger)
         };
-        let event = |(of, prospects): (CampaignRef, &[Prospect])| {
+        let event = |(place, (of, prospects)): (usize, (CampaignRef, &[Prospect]))| {
             let movable =
                 policies.iter().filter_map(|(account, policy)| Some((*account, trigger(prospects, policy)?)));
             Event::Counted(CampaignCopy {
@@ -78,9 +86,19 @@ impl SpamFilter {
                 is_suspect: trigger(prospects, &default) == Some(Trigger::Count),
                 source: scan.suspicion.source,
                 movable: movable.collect(),
+                // The first campaign is that of the text. Many honest senders attach the same form.
+                sender: scan.suspicion.sender.filter(|_| place == 0),
             })
         };
         let content = content.into_iter().map(|of| (of, scan.suspicion.content.as_slice()));
-        content.chain(picture.map(|of| (of, scan.suspicion.picture.as_slice()))).map(event).collect()
+        let picture = picture.map(|of| (of, scan.suspicion.picture.as_slice()));
+        content.chain(picture).enumerate().map(event).collect()
+    }
+
+    /// Returns what the text of a message says about its sender, once all nodes can count senders.
+    pub(crate) fn attribution(&self, message: &Message<'_>, history: &History) -> Option<Attribution> {
+        let is_counted = self.directory.read().format() >= FORMAT_V0_2;
+        let is_shared = history.identity.as_ref().is_some_and(|found| found.is_shared && found.is_author);
+        is_counted.then(|| Attribution::of(message, is_shared))
     }
 }

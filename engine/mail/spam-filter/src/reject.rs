@@ -10,6 +10,7 @@ use crate::{Caller, Group, PolicyOwner, Refusal, ResolvedRecipient, ScanResult, 
 use estafette_smtp::Reply;
 use estafette_spam_checks::evidence::DmarcPolicy;
 use estafette_spam_checks::phishing::forged_warning;
+use estafette_spam_checks::stages::{FORGED, is_forgery};
 use estafette_spam_checks::verdict::{Class, EffectivePolicy};
 use estafette_types::AccountId;
 use std::collections::{BTreeMap, HashSet};
@@ -19,11 +20,13 @@ const DMARC: &str = "dmarc";
 const ALWAYS_ACCEPTED: [&str; 2] = ["postmaster", "abuse"];
 
 impl ScanResult {
-    /// Returns the value of `X-Impersonation` if the message fails an enforced DMARC policy.
+    /// Returns the value of `X-Impersonation` if the message fails an enforced DMARC policy, or lacks the
+    /// authentication that its From domain always has.
     pub(crate) fn forgery_warning(&self, policy: &EffectivePolicy) -> Option<String> {
-        let is_forged = self.failed_dmarc? != DmarcPolicy::None
-            && policy.counts(DMARC)
-            && self.allowlisted_client.is_none();
+        let by_policy =
+            self.failed_dmarc.is_some_and(|failed| failed != DmarcPolicy::None) && policy.counts(DMARC);
+        let by_history = self.results.iter().any(is_forgery) && policy.counts(FORGED);
+        let is_forged = (by_policy || by_history) && self.allowlisted_client.is_none();
         is_forged.then(|| forged_warning(self.author.rsplit('@').next()?))?
     }
 }
@@ -43,7 +46,7 @@ impl SpamFilter {
     ) -> Result<(), Reply> {
         let is_spam = !groups.is_empty() && groups.iter().all(|group| group.verdict.class == Class::Spam);
         // The operator's own relay would turn the rejection into backscatter.
-        if !is_spam || self.settings().allow_clients.contain(caller.client) {
+        if !is_spam || scan.relay.is_some() || self.settings().allow_clients.contain(caller.client) {
             return Ok(());
         }
         let sender = caller.sender.to_string();
@@ -90,6 +93,6 @@ impl SpamFilter {
             && self.option(owner, |options| options.reject_dmarc) == Some(true);
         let tenths = self.option(owner, |options| options.reject_tenths).filter(|tenths| *tenths > 0);
         let by_score = tenths.is_some_and(|tenths| decision.verdict.score >= f64::from(tenths) / 10.0);
-        decision.verdict.class == Class::Spam && (by_dmarc || by_score)
+        decision.verdict.class == Class::Spam && !decision.verdict.is_unwanted() && (by_dmarc || by_score)
     }
 }

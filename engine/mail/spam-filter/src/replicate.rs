@@ -9,10 +9,11 @@ use super::journal::Segment;
 use super::stats::count_lost;
 use crate::SpamFilter;
 use crate::state::encode_command;
-use estafette_directory::Owner;
-use estafette_node::job::{Done, Job, Jobs, Pause};
+use estafette_directory::{ErasedNames, FORMAT_V0_2, Owner};
+use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
 use estafette_raft::{Error, Proposal};
 use estafette_spam_checks::evidence::Bulk;
+use estafette_spam_checks::memory::Change;
 use estafette_spam_checks::state::{Audience, Batch, CampaignCopy, CampaignRef, Event};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -30,6 +31,8 @@ const GATHER_TIME: Duration = Duration::from_secs(1);
 /// The age at which a segment's new campaigns are looked up again. Other nodes may have created
 /// them by then, outside the window in which the state machine merges duplicates.
 const LATE: Duration = Duration::from_millis(200);
+/// The most senders that one proposal of an erasure names.
+const FORGOTTEN_AT_ONCE: usize = 1000;
 /// The replication delay at which the group counts as unavailable. It exceeds an election.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -74,6 +77,7 @@ pub(crate) fn is_urgent(event: &Event) -> bool {
             | Event::Domain(_)
             | Event::Counted(_)
             | Event::ImplicitHam(_)
+            | Event::Memory(Change::Bulk(_) | Change::Linked(_))
     )
 }
 
@@ -151,20 +155,46 @@ impl SpamFilter {
         Ok(())
     }
 
-    /// Deletes the training data and the quarantine challenges of accounts.
+    /// Deletes the training data, the reports and the quarantine challenges of accounts.
     ///
     /// # Errors
     /// If the shared-state group cannot commit the change. The call can be repeated.
     #[crate::boxed]
     pub async fn forget_accounts(&self, accounts: &BTreeSet<AccountId>) -> Result<(), Error> {
         self.flush().await?;
-        let mut known = self.state.read().training().accounts();
+        let mut known = self.reporters_among(accounts).await;
+        known.extend(self.state.read().training().accounts());
         known.extend(self.state.read().challenges().accounts());
         known.retain(|id| accounts.contains(&AccountId(*id)));
         // The journal may drop events, so these bypass it.
         let batch = Batch { limits: self.limits(), events: known.into_iter().map(Event::Forget).collect() };
         let proposal = Proposal { command: encode_command(&batch).into(), blobs: Vec::new() };
         self.shared_state.propose(proposal).await.map(drop)
+    }
+
+    /// Deletes the site's history of the senders whose address or domain is among the erased `names`. The
+    /// cluster format of version 0.1.0 cannot do that.
+    ///
+    /// # Errors
+    /// If the shared-state group cannot commit the change. The call can be repeated.
+    #[crate::boxed]
+    pub async fn forget_senders(&self, names: Arc<ErasedNames>) -> JobResult {
+        if self.directory.read().format() < FORMAT_V0_2 {
+            return Ok(Done);
+        }
+        self.flush().await?;
+        let state = self.state();
+        let find = move || {
+            let is_erased = |name: &&str| name.split(" via ").any(|part| names.has(part));
+            Vec::from_iter(state.read().senders().filter(is_erased).map(str::to_owned))
+        };
+        let erased = spawn_blocking(find).await?;
+        for some in erased.chunks(FORGOTTEN_AT_ONCE) {
+            let events = some.iter().cloned().map(Event::ForgetSender).collect();
+            let command = encode_command(&Batch { limits: self.limits(), events }).into();
+            self.shared_state.propose(Proposal { command, blobs: Vec::new() }).await?;
+        }
+        Ok(Done)
     }
 
     /// Returns whether the shared-state group has been unable to commit for [`STALL_TIMEOUT`].

@@ -6,7 +6,7 @@
 
 use super::Caller;
 use super::scan::{PrefixScan, ScanResult, suspicion};
-use crate::SpamFilter;
+use crate::{Relay, SpamFilter};
 use bytes::Bytes;
 use estafette_delivery::forwarding::Protected;
 use estafette_raft::NewBlob;
@@ -24,25 +24,28 @@ const READ_BYTES: usize = 1024 * 1024;
 
 impl SpamFilter {
     /// Completes a prefix scan with the stages that need the whole message. Does nothing if the
-    /// whole message was scanned already.
+    /// whole message was scanned already. `recipients` are the addresses of the envelope, and `accounts`
+    /// those that count as its recipients.
     #[crate::boxed]
     pub async fn rescan(
         &self,
         scan: &mut ScanResult,
         caller: &Caller<'_>,
-        recipients: &[String],
+        (recipients, accounts): (&[String], &[u64]),
         body: &NewBlob,
     ) {
         let Some(PrefixScan { header, history, hits, phishing, authentication }) = scan.beginning.take()
         else {
             return;
         };
+        let relay = scan.relay.clone();
+        let caller = &caller.behind(relay.as_ref());
         let sender = &caller.sender.to_string();
         let denied_files = denied_files_of(body, self.denied_hashes());
         let (authentication, (virus, unscanned), denied_files) = match scan.submitter {
             Some(_) => (authentication, (Answer::NotAsked, None), denied_files.await),
             None => tokio::join!(
-                self.authenticate(caller, &header, body, authentication),
+                self.authenticate(caller, relay.as_ref(), &header, body, authentication),
                 self.scan(pieces_of(body), body.len()),
                 denied_files
             ),
@@ -51,9 +54,14 @@ impl SpamFilter {
         let message = Message::read(&header, false);
         scan.set_authentication(sender, &message, lookups.authentication.got(), &self.settings().arc_sealers);
         scan.unscanned = unscanned;
-        let reputation =
-            scan.authenticated.as_deref().and_then(|domain| self.reputation(domain, scan.audience));
-        let history = History { reputation, denied_files, ..history };
+        let mut history = History { denied_files, ..history };
+        self.read_site_history(&mut history, lookups.authentication.got(), &scan.author, scan.audience);
+        self.recall_sender(&mut history);
+        scan.reports.clone_from(&history.reports);
+        if scan.identity != history.identity {
+            scan.identity.clone_from(&history.identity);
+            self.reread_user_histories(scan, accounts).await;
+        }
         let evidence = Evidence {
             client: caller.client.to_canonical(),
             hello: caller.hello,
@@ -80,21 +88,21 @@ impl SpamFilter {
     async fn authenticate(
         &self,
         caller: &Caller<'_>,
+        relay: Option<&Relay>,
         header: &[u8],
         body: &NewBlob,
         presumed: Answer<Authentication>,
     ) -> Answer<Authentication> {
         let client = caller.client.to_canonical();
         let hello = caller.hello;
-        let Some(network) = self.network_for(self.settings().allow_clients.contain(client)) else {
-            return Answer::NotAsked;
-        };
+        let is_exempt = self.skips_client_checks(client, relay);
+        let Some(network) = self.network() else { return Answer::NotAsked };
         let Some(hashing) = BodyHashing::of_header(header) else { return presumed };
         match hashes_of(body, hashing).await {
             Ok(hashed) => {
                 let sender = &caller.sender.to_string();
                 let message = SignedInput::Hashed(&hashed);
-                network.authenticate(Query { client, hello, sender, message, links: &[] }).await
+                network.authenticate(Query { client, is_exempt, hello, sender, message, domains: &[] }).await
             }
             Err(error) => Answer::Failed(error.to_string()),
         }
@@ -117,13 +125,11 @@ impl ScanResult {
         self.is_forged = found.is_some_and(|found| found.is_author_forged(&self.author, sealers));
         self.is_author_authenticated = found.is_some_and(|found| found.is_of_author(&self.author));
         self.dmarc_evaluation = found.and_then(|found| found.dmarc_evaluation.clone());
-        let is_enforced = |found: &&Authentication| {
-            found.dmarc == AuthResult::Pass && found.dmarc_policy != DmarcPolicy::None
-        };
-        self.protected = found.filter(is_enforced).map(|found| Protected {
+        self.protected = found.filter(|found| found.dmarc == AuthResult::Pass).map(|found| Protected {
             author: self.author.clone(),
             header: message.header().to_vec(),
             is_dkim_aligned: found.is_dkim_aligned,
+            is_enforced: found.dmarc_policy != DmarcPolicy::None,
         });
         self.trusted_sealer = found.and_then(|found| found.trusted_sealer(sealers)).map(str::to_owned);
         let failed = found.filter(|found| found.dmarc == AuthResult::Fail && self.trusted_sealer.is_none());

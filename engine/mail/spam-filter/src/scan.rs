@@ -3,6 +3,9 @@
 //! A scan runs on the worker pool and yields between its steps. No lock is held across a yield.
 
 use super::antivirus::Unscanned;
+use super::history::Acquaintances;
+use super::memory::{Observed, wording};
+use super::relay::{self, Relay};
 use super::stats::{self, Run};
 use super::{spamtrap, submitted};
 use crate::SpamFilter;
@@ -14,14 +17,15 @@ use estafette_spam_checks::builtin_rules::matching_builtins;
 use estafette_spam_checks::evidence::{
     Answer, Authentication, Bulk, DmarcEvaluation, DmarcPolicy, History, Lookups,
 };
-use estafette_spam_checks::network::{LINKS_MAX, Query, SignedInput, is_domain};
+use estafette_spam_checks::identity::Identity;
+use estafette_spam_checks::memory::Recalled;
 use estafette_spam_checks::phishing::Finding;
 use estafette_spam_checks::rules::{Hit, Rules};
 use estafette_spam_checks::sketch::{Checksum, Checksums, counted_files};
 use estafette_spam_checks::stages::Prospect;
-use estafette_spam_checks::state::{Audience, CampaignRef};
-use estafette_spam_checks::verdict::StageResult;
-use estafette_spam_checks::{Attachment, Evidence, Link, Message, READ_MAX_BYTES, stages};
+use estafette_spam_checks::state::{Audience, CampaignRef, CopySender};
+use estafette_spam_checks::verdict::{FLOOD, SENDER_DECISION, StageResult};
+use estafette_spam_checks::{Attachment, Evidence, Message, READ_MAX_BYTES, stages};
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, client_network};
 use futures_util::stream;
@@ -36,8 +40,10 @@ const SUBJECT_MAX_CHARS: usize = 200;
 
 /// A received message and its SMTP envelope.
 pub struct ScanInput {
-    /// The client's IP address.
+    /// The client's IP address. Behind a trusted relay, the client is the one that `relay` names, if any.
     pub client: IpAddr,
+    /// The trusted relay from which the message came.
+    pub relay: Option<Relay>,
     /// The argument of its HELO or EHLO.
     pub hello: String,
     /// The envelope sender, or an empty string for the null sender.
@@ -71,12 +77,22 @@ pub struct ScanResult {
     pub(crate) is_in_good_standing: bool,
     /// The recipients for whom the reports of users were counted.
     pub(crate) audience: Audience,
+    /// The reports that match the message, and what its delivery adds to their memory.
+    pub(crate) reports: Recalled,
+    pub(crate) observed: Observed,
     pub(crate) campaign_refs: CampaignRefs,
     pub(crate) suspicion: Suspicion,
     /// The domain that was authenticated by DKIM or SPF.
     pub authenticated: Option<String>,
+    /// The sender whose history counts.
+    pub identity: Option<Identity>,
+    pub(crate) acquaintances: Acquaintances,
     /// The entry of the cluster's allowlist that matches the client's IP address.
     pub allowlisted_client: Option<String>,
+    /// The entry of the cluster's denylist that matches the client behind a trusted relay.
+    pub(crate) denylisted_client: Option<String>,
+    /// The trusted relay from which the message came.
+    pub relay: Option<Relay>,
     /// Whether the From address appears to be forged. No allowlist entry applies then.
     pub is_forged: bool,
     /// The policy of the From domain, if the message fails DMARC and no trusted sealer saw it pass.
@@ -91,7 +107,7 @@ pub struct ScanResult {
     pub is_author_authenticated: bool,
     /// The details of the DMARC evaluation, if the record asks for aggregate reports.
     pub dmarc_evaluation: Option<Box<DmarcEvaluation>>,
-    /// Set if the message has passed DMARC under a policy that receivers enforce.
+    /// Set if the message has passed DMARC.
     pub protected: Option<estafette_delivery::forwarding::Protected>,
     /// The trusted ARC sealer that saw DMARC pass.
     pub trusted_sealer: Option<String>,
@@ -129,13 +145,16 @@ pub(crate) struct Suspicion {
     pub(crate) picture: Vec<Prospect>,
     /// The client's network, if the message is unauthenticated.
     pub(crate) source: Option<IpAddr>,
+    /// How the sender counts in the campaign of the text.
+    pub(crate) sender: Option<CopySender>,
 }
 
 impl ScanResult {
     /// Discards the results that depend on an SMTP session, for a message from a file. A valid DKIM
     /// signature still counts, but authentication failures do not.
     pub fn forget_session(&mut self) {
-        const OF_SESSION: [&str; 5] = ["envelope_sender", "rdns", "helo", spamtrap::STAGE, "dmarc"];
+        const OF_SESSION: [&str; 6] =
+            ["envelope_sender", "rdns", "helo", spamtrap::STAGE, "dmarc", stages::FORGED];
         self.results.retain(|result| !OF_SESSION.contains(&result.stage.as_str()));
         self.results.retain(|result| result.stage != "spf_dkim" || self.authenticated.is_some());
         self.allowlisted_client = None;
@@ -206,8 +225,13 @@ impl SpamFilter {
         let audience = self.audience(&input.accounts);
         let known = Known { input, message: &message, author: &author, checksums: &checksums, audience };
         yield_now().await;
-        let (mut history, campaign_refs) = self.read_history(known, authenticated.as_deref(), &mut run);
+        let (mut history, campaign_refs) = self.read_history(known, lookups.authentication.got(), &mut run);
         history.bayes = bayes;
+        let observed =
+            run.timed(stages::REPORTED_HASH, || self.recall(&message, &checksums, audience, &mut history));
+        history.feeds = run.timed("feeds", || self.listing_feeds(&checksums.sketch));
+        history.attribution = run.timed(stages::BULK, || self.attribution(&message, &history));
+        history.reports.wording = wording(&message, &input.sender, history.attribution.as_ref());
         if input.is_whole {
             history.denied_files = Answer::Got(run.timed("attachment_hash", || self.denied_files(&bytes)));
         }
@@ -226,6 +250,7 @@ impl SpamFilter {
         };
         let mut results = run.evaluate(&evidence);
         submitted::forget_connection(input.submitter, &mut results);
+        results.splice(..0, input.relay.as_ref().map(Relay::result));
         let suspicion = suspicion(&evidence, &results);
         let self_spoof_result = stages::self_spoof_result(&evidence);
         yield_now().await;
@@ -236,20 +261,31 @@ impl SpamFilter {
             bayes: sample.zip(bayes),
             is_in_good_standing: stages::is_in_good_standing(&evidence),
             audience,
+            reports: history.reports.clone(),
+            observed,
             campaign_refs,
             suspicion,
-            allowlisted_client: self.allowlisted_client(input.client).filter(|_| input.submitter.is_none()),
+            allowlisted_client: self
+                .allowlisted_client(input.client)
+                .filter(|_| input.submitter.is_none() && relay::is_client_known(input.relay.as_ref())),
+            denylisted_client: self.denylisted_behind(input.relay.as_ref()),
+            relay: input.relay.clone(),
             submitter: input.submitter,
             author,
             subject: cut(message.subject()),
             message_id: cut(&message.field("message-id").unwrap_or_default()),
             unscanned,
             authenticated,
+            identity: history.identity.clone(),
+            acquaintances: run.timed(FLOOD, || self.acquaintances(&evidence, input.submitter)),
             ..ScanResult::default()
         };
         let Lookups { authentication, .. } = lookups;
         scan.set_authentication(&input.sender, &message, authentication.got(), &self.settings().arc_sealers);
         scan.protected.iter_mut().for_each(|found| found.is_dkim_aligned &= input.signed_header.is_none());
+        let began = Instant::now();
+        self.read_user_histories(&scan, &input.accounts).await;
+        run.add(SENDER_DECISION, began);
         if !input.is_whole {
             let header = input.signed_header.as_deref().unwrap_or(message.header()).to_vec();
             scan.beginning = Some(PrefixScan { header, history, hits, phishing, authentication });
@@ -302,44 +338,7 @@ impl SpamFilter {
         self.scan(stream::iter(input.pieces.iter().map(Ok)), size).await
     }
 
-    async fn look(&self, input: &ScanInput, message: &Message<'_>, bytes: &[u8]) -> Lookups {
-        if input.submitter.is_some() {
-            let uribl = match self.network() {
-                Some(network) => Box::pin(network.look_at_links(&sites_of(message))).await,
-                None => Default::default(),
-            };
-            let authentication = submitted::authentication(&input.sender, message);
-            return Lookups { authentication, uribl, ..Lookups::default() };
-        }
-        let is_inside = self.settings().allow_clients.contain(input.client);
-        let Some(network) = self.network_for(is_inside) else { return Lookups::default() };
-        let links = sites_of(message);
-        let signed = input.signed_header.as_deref();
-        let body = bytes.get(message.header().len()..);
-        let received = signed.zip(body).map(|(header, body)| [header, body].concat());
-        let signed_input = if input.is_whole {
-            SignedInput::of(message, received.as_deref().unwrap_or(bytes))
-        } else {
-            SignedInput::Header(signed.unwrap_or(message.header()))
-        };
-        let query = Query {
-            client: input.client,
-            hello: &input.hello,
-            sender: &input.sender,
-            message: signed_input,
-            links: &links,
-        };
-        network.look(query).await
-    }
-
-    pub(crate) fn network_for(
-        &self,
-        is_inside: bool,
-    ) -> Option<Arc<estafette_spam_checks::network::Network>> {
-        if is_inside && self.settings().dns.is_empty() { None } else { self.network() }
-    }
-
-    fn bulk_threshold(&self) -> usize {
+    pub(crate) fn bulk_threshold(&self) -> usize {
         usize::try_from(self.settings().bulk_recipients).unwrap_or(usize::MAX)
     }
 
@@ -403,20 +402,21 @@ impl SpamFilter {
     fn read_history(
         &self,
         known: Known<'_>,
-        authenticated: Option<&str>,
+        found: Option<&Authentication>,
         run: &mut Run,
     ) -> (History, CampaignRefs) {
         let Known { input, message, author, checksums, audience } = known;
         let (mut history, campaign_refs) = run.timed(stages::BULK, || self.copies(known));
         if input.submitter.is_none() {
             history.has_spamtrap_hit = run.timed(spamtrap::STAGE, || self.has_spamtrap_hit(input.client));
-            history.is_allowed_client = self.settings().allow_clients.contain(input.client);
+            history.is_allowed_client = self.is_allowed_client(input.client, input.relay.as_ref());
         }
+        run.timed("reputation", || self.read_site_history(&mut history, found, author, audience));
         let state = self.state.read();
         let now_ms = now_ms();
         let claimed = input.sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
-        history.was_authenticated =
-            state.reputation(&claimed, audience, now_ms).is_some_and(|reputation| !reputation.is_bad());
+        history.was_authenticated = self.is_shared_domain(&claimed)
+            || state.reputation(&claimed, audience, now_ms).is_some_and(|reputation| !reputation.is_bad());
         let bad = message
             .files()
             .iter()
@@ -424,25 +424,8 @@ impl SpamFilter {
         history.reported_files = run.timed("reported_hash", || bad.map(name_of).collect());
         history.is_reported =
             run.timed("reported_hash", || state.is_reported_hash(&checksums.of_author(author), audience));
-        history.reputation = run.timed("reputation", || state.reputation(authenticated?, audience, now_ms));
         (history, campaign_refs)
     }
-}
-
-/// Returns up to [`LINKS_MAX`] registrable domains: those of the body's links, then those of HTML
-/// attachments.
-fn sites_of(message: &Message<'_>) -> Vec<String> {
-    let links = message.links().iter().chain(message.pages().flat_map(|page| &page.links));
-    let mut sites: Vec<String> = Vec::new();
-    for site in links.map(Link::site) {
-        if !sites.iter().any(|known| known == site) && is_domain(site) {
-            sites.push(site.to_owned());
-        }
-        if sites.len() == LINKS_MAX {
-            break;
-        }
-    }
-    sites
 }
 
 /// Truncates a header value for the trace.
@@ -451,7 +434,7 @@ fn cut(field: &str) -> String {
     field.get(..end).unwrap_or(field).to_owned()
 }
 
-fn name_of(file: &Attachment<'_>) -> String {
+pub(crate) fn name_of(file: &Attachment<'_>) -> String {
     file.names.first().unwrap_or(&file.media_type).clone()
 }
 
@@ -461,6 +444,7 @@ pub(crate) fn suspicion(evidence: &Evidence<'_>, results: &[StageResult]) -> Sus
         content: stages::prospects(evidence, results, false),
         picture: picture.unwrap_or_default(),
         source: stages::is_unauthenticated_source(evidence).then(|| client_network(evidence.client)),
+        sender: stages::copy_sender(evidence),
     }
 }
 

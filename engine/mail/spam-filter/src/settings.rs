@@ -1,8 +1,10 @@
 //! The `[filter]` section of the settings.
 
+use estafette_spam_checks::feed;
 use estafette_spam_checks::network::{Weight, is_zone};
+use estafette_spam_checks::stages::FEED_WEIGHT_MAX;
 use estafette_spam_checks::update::is_public_key;
-use estafette_types::{Networks, OutOfRange, Size, TimeSpan, check_range, settings};
+use estafette_types::{Networks, OutOfRange, Secret, Size, TimeSpan, check_range, settings};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -10,6 +12,28 @@ use std::path::PathBuf;
 const LINE_MAX_BYTES: usize = 998;
 const ZONES: &str = "a list of domain names; weights belong in filter.blocklist_weights";
 const FILE_URL: &str = "the http:// or https:// URL of a file, without credentials or a query";
+const FEED_URL_EXAMPLE: &str = "https://mail.example.net/api/v1/filter/feed";
+const FEED_KEY: &str = "64 hexadecimal digits";
+/// The most subscribed feeds. Each takes up to 6 MiB of memory on every node.
+const FEEDS_MAX: usize = 8;
+/// The shortest secret from which the key of a feed is derived.
+const FEED_SECRET_MIN_BYTES: usize = 32;
+
+settings! {
+    /// A subscription to the feed of another site, which lists the checksums of reported bulk mail.
+    #[section("filter.feeds")]
+    pub struct FeedSettings {
+        /// The URL of the feed.
+        #[scope(Cluster), must_be(FILE_URL, |url| is_file_url(url)), example(FEED_URL_EXAMPLE)]
+        pub url: String = String::new(),
+        /// The public key of the feed, which `estafette filter status` prints at the publisher's site.
+        #[scope(Cluster), must_be(FEED_KEY, |key| feed::is_public_key(key)), example("0".repeat(64))]
+        pub key: String = String::new(),
+        /// The score of a text that the feed lists. All feeds together add at most 5.
+        #[scope(Cluster), between(1, FEED_WEIGHT_MAX)]
+        pub weight: u16 = 3,
+    }
+}
 
 settings! {
     /// The spam and virus filter.
@@ -22,10 +46,16 @@ settings! {
         /// filtered it.
         #[scope(Cluster)]
         pub lmtp: bool = false,
-        /// The client networks that are exempt from greylisting, DNS checks and bulk counts. The default
-        /// covers loopback and private networks.
+        /// The client networks that are exempt from greylisting, bulk counts, and the DNS checks of the
+        /// client and its envelope. Links and signatures are still checked. The default covers loopback
+        /// and private networks. A server that passes on mail from outside belongs in `trusted_relays`.
         #[scope(Cluster)]
         pub allow_clients: Networks = Networks::private(),
+        /// The networks of your gateways and backup MX hosts. The filter checks the client that their
+        /// `Received` fields name, and neither greylists their mail nor rejects it as spam. A listed
+        /// host can claim any client.
+        #[scope(Cluster)]
+        pub trusted_relays: Networks = Networks::default(),
         /// Reject clients on the server's denylist when they connect. Otherwise they are rejected at
         /// RCPT, so that traces record the sender and recipients.
         #[scope(Cluster)]
@@ -42,8 +72,8 @@ settings! {
         #[scope(Cluster), at_least(TimeSpan::days(1))]
         pub greylist_lifetime: TimeSpan = TimeSpan::days(36),
         /// The DNS resolvers of the filter, each as "address:port". If empty, `dns.resolvers` or those of
-        /// the system are used. DNS checks apply to clients in `allow_clients` only if resolvers are
-        /// listed here.
+        /// the system are used. If resolvers are listed here, clients in `allow_clients` get all DNS
+        /// checks too.
         #[scope(Node)]
         pub dns: Vec<SocketAddr> = Vec::new(),
         /// The timeout for all DNS lookups of one message together.
@@ -53,7 +83,7 @@ settings! {
         #[scope(Cluster), must_be(ZONES, |zones| zones.iter().all(|zone| is_zone(zone)))]
         pub dnsbl: Vec<String> =
             ["zen.spamhaus.org", "bl.spamcop.net", "psbl.surriel.com"].map(str::to_owned).into(),
-        /// The DNS blocklists of domains in links.
+        /// The DNS blocklists of domains, for those of links, senders and addresses in the text.
         #[scope(Cluster), must_be(ZONES, |zones| zones.iter().all(|zone| is_zone(zone)))]
         pub uribl: Vec<String> =
             ["dbl.spamhaus.org", "multi.surbl.org", "multi.uribl.com"].map(str::to_owned).into(),
@@ -62,7 +92,7 @@ settings! {
         /// weights come last. Without a match, a DNSBL adds 4 and a URIBL adds 5.
         #[scope(Cluster)]
         pub blocklist_weights: Vec<Weight> = Vec::new(),
-        /// Replace the weights by a vote: a client adds 4, and a linked domain 5, if at least half of the
+        /// Replace the weights by a vote: a client adds 4, and a domain 5, if at least half of the
         /// configured lists agree.
         #[scope(Cluster)]
         pub blocklist_majority: bool = false,
@@ -88,9 +118,20 @@ settings! {
         /// The minisign public keys that may sign the file at `update_url`.
         #[scope(Cluster)]
         pub update_keys: Vec<String> = Vec::new(),
-        /// The interval at which each node downloads the file at `update_url`.
+        /// The interval at which each node downloads the file at `update_url`, and the `feeds`.
         #[scope(Cluster), between(TimeSpan::seconds(1), TimeSpan::days(30))]
         pub update_interval: TimeSpan = TimeSpan::hours(1),
+        /// Serve a signed feed at `/api/v1/filter/feed` to anybody. It lists the checksums of bulk texts that
+        /// users of several customers have reported as spam.
+        #[scope(Cluster)]
+        pub publish_feed: bool = false,
+        /// Random text of at least 32 characters, from which the key of that feed is derived. If it is empty,
+        /// the cluster has a key of its own. Set it to replace that key.
+        #[scope(Cluster), must_be("empty, or at least 32 characters long", is_feed_secret)]
+        pub feed_secret: Secret = Secret::default(),
+        /// The feeds of other sites, at most 8.
+        #[scope(Cluster), must_be("at most 8 feeds", |feeds| feeds.len() <= FEEDS_MAX)]
+        pub feeds: Vec<FeedSettings> = Vec::new(),
         /// The number of recipients in the whole cluster at which near-duplicate messages count as bulk
         /// mail.
         #[scope(Cluster), at_least(2)]
@@ -176,6 +217,10 @@ impl Settings {
 fn is_file_url(url: &str) -> bool {
     let is_file = |url: hyper::Uri| matches!(url.scheme_str(), Some("http" | "https")) && url.path() != "/";
     url.parse().is_ok_and(is_file) && !url.contains(['?', '#', '@'])
+}
+
+fn is_feed_secret(secret: &Secret) -> bool {
+    secret.0.is_empty() || secret.0.len() >= FEED_SECRET_MIN_BYTES
 }
 
 fn is_base_url(url: &str) -> bool {

@@ -23,13 +23,18 @@ const BLOCK_MS: u64 = DAY_MS;
 const RENEWED_MS: u64 = 10 * 60 * 1000;
 
 impl SpamFilter {
-    /// Records a hit if `recipient` is a spamtrap. The address need not exist.
-    pub fn check_spamtrap(&self, client: IpAddr, recipient: &str) {
-        let client = client_network(client);
-        let is_spamtrap = self.settings().spamtraps.iter().any(|trap| trap.eq_ignore_ascii_case(recipient));
-        if self.settings().enabled && is_spamtrap && !self.has_local_hit(client, RENEWED_MS) {
-            self.spamtrap_hits.insert(client, now_ms());
-            self.publish(Event::SpamtrapHit(client));
+    /// Returns whether `recipient` is a spamtrap. The address need not exist.
+    pub fn is_spamtrap(&self, recipient: &str) -> bool {
+        let settings = self.settings();
+        settings.enabled && settings.spamtraps.iter().any(|trap| trap.eq_ignore_ascii_case(recipient))
+    }
+
+    /// Records that `client` has sent to a spamtrap, unless it is a trusted relay.
+    pub fn record_spamtrap_hit(&self, client: IpAddr) {
+        let network = client_network(client);
+        if !self.is_trusted_relay(client) && !self.has_local_hit(network, RENEWED_MS) {
+            self.spamtrap_hits.insert(network, now_ms());
+            self.publish(Event::SpamtrapHit(network));
         }
     }
 }
@@ -37,6 +42,10 @@ impl SpamFilter {
 impl SpamFilter {
     /// Returns whether the client has a current hit. Takes the read lock of the shared state.
     pub(crate) fn has_spamtrap_hit(&self, client: IpAddr) -> bool {
+        // A hit from before the relay was listed, or one of its IPv6 neighbours, must not count.
+        if self.is_trusted_relay(client) {
+            return false;
+        }
         let client = client_network(client);
         self.has_local_hit(client, BLOCK_MS) || self.state.read().has_spamtrap_hit(client, now_ms(), BLOCK_MS)
     }

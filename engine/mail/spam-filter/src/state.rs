@@ -1,5 +1,6 @@
 //! The anti-spam half of the shared-state group: applies batches of events to the filter's state.
 
+use crate::memory::rows::{Capacity, Writer};
 use bytes::Bytes;
 use estafette_raft::{Context, Machine, MachineError};
 use estafette_spam_checks::state::{self, Batch, COMMAND, FilterState, Rows, StateError, Visit};
@@ -43,7 +44,12 @@ impl Machine for StateMachine {
     ) -> Result<Bytes, MachineError> {
         let batch = Batch::decode(command.get(1..).unwrap_or_default()).map_err(machine_error)?;
         let apply = if context.time_in_doubt { FilterState::apply_without_sweep } else { FilterState::apply };
-        apply(&mut self.state.write(), context.time_ms, batch, &mut StateRows(tx));
+        let changes = apply(&mut self.state.write(), context.time_ms, batch, &mut StateRows(tx));
+        let mut memory = Writer { tx, time_ms: context.time_ms, capacity: Capacity::MAX };
+        if !context.time_in_doubt {
+            memory.expire()?;
+        }
+        changes.into_iter().try_for_each(|change| memory.apply(change))?;
         Ok(Bytes::new())
     }
 

@@ -74,8 +74,13 @@ pub fn stage_seconds() -> String {
 }
 
 /// Accumulates the time that each stage spends on one message, and records the totals on drop.
-#[derive(Default)]
 pub(crate) struct Run([Option<Duration>; ALL]);
+
+impl Default for Run {
+    fn default() -> Run {
+        Run([None; ALL])
+    }
+}
 
 impl Run {
     /// Runs `step` and adds its duration to the total of `stage`.
@@ -86,7 +91,8 @@ impl Run {
         done
     }
 
-    fn add(&mut self, stage: &str, began: Instant) {
+    /// Adds the time since `began` to the total of `stage`.
+    pub(crate) fn add(&mut self, stage: &str, began: Instant) {
         if let Some(sum) = names().position(|name| name == stage).and_then(|at| self.0.get_mut(at)) {
             *sum.get_or_insert_default() += began.elapsed();
         }
@@ -117,6 +123,11 @@ impl Drop for Run {
             }
         }
     }
+}
+
+/// Records one run of a stage that lies outside the scan, from `began` until now.
+pub fn record_stage_run(stage: &str, began: Instant) {
+    Run::default().add(stage, began);
 }
 
 /// Records how long a stage waited for DNS or an external program.

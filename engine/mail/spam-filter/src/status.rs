@@ -1,4 +1,4 @@
-//! The state of the filter's outside sources: signed updates, and blocklists that refuse queries.
+//! The state of the filter's outside sources: signed updates, feeds, and blocklists that refuse queries.
 //!
 //! Each node has its own resolver and its own download, so the state is local and is collected on
 //! request.
@@ -39,6 +39,7 @@ impl SpamFilter {
             node: self.mail.peers().id().0,
             update: (!self.settings().update_url.is_empty()).then(|| self.updates.status.lock().clone()),
             refusing_blocklists: refusals.map(|(list, _)| list).collect(),
+            feeds: self.feed_statuses(),
         }
     }
 
@@ -49,6 +50,7 @@ impl SpamFilter {
         let (items, silent) = peers.call_all(SOURCES, peers.members(), &()).await;
         FilterStatus {
             items: items.into_iter().map(|item| item.0).collect(),
+            feed_public_key: self.feed_public_key(),
             unreachable_nodes: silent.into_iter().map(|node| node.0).collect(),
         }
     }

@@ -24,11 +24,11 @@ const FILE_MAX_BYTES: usize = 4 * 1024 * 1024;
 const SIGNATURE_MAX_BYTES: usize = 16 * 1024;
 const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(60);
 /// The first pause after a failure, which may be a download between the uploads of file and signature.
-const RETRY_INTERVAL: Duration = Duration::from_secs(60);
+pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 /// The most characters of an error that are kept. A parser's error quotes a line of the file.
 const ERROR_MAX_CHARS: usize = 1000;
 
-type Error = Box<dyn std::error::Error + Send + Sync>;
+pub(crate) type Error = Box<dyn std::error::Error + Send + Sync>;
 
 /// The state of signed updates on this node.
 #[derive(Default)]
@@ -69,14 +69,17 @@ pub(crate) fn start(spam_filter: &Arc<SpamFilter>, net: &Net, jobs: &mut Jobs) {
 }
 
 async fn run((spam_filter, http): (Arc<SpamFilter>, Http)) -> JobResult {
-    let error = fetch(Arc::clone(&spam_filter), &http).await.err().map(|error| {
-        let line = error.to_string().split_whitespace().collect::<Vec<_>>().join(" ");
-        line.chars().take(ERROR_MAX_CHARS).collect::<String>()
-    });
+    let error = fetch(Arc::clone(&spam_filter), &http).await.err().map(|error| one_line(&error));
     let mut status = spam_filter.updates.status.lock();
     status.checked_ms = Some(estafette_storage::now_ms());
     status.error = error.clone();
     error.map_or(Ok(Done), |error| Err(format!("keeping the previous filter rules: {error}").into()))
+}
+
+/// Returns an error as one line of bounded length.
+pub(crate) fn one_line(error: &Error) -> String {
+    let line = error.to_string().split_whitespace().collect::<Vec<_>>().join(" ");
+    line.chars().take(ERROR_MAX_CHARS).collect()
 }
 
 async fn fetch(spam_filter: Arc<SpamFilter>, http: &Http) -> Result<(), Error> {
@@ -86,7 +89,7 @@ async fn fetch(spam_filter: Arc<SpamFilter>, http: &Http) -> Result<(), Error> {
     tokio::task::spawn_blocking(move || spam_filter.install(&file, &signature)).await?
 }
 
-async fn download(http: &Http, url: &str, max_bytes: usize) -> Result<String, Error> {
+pub(crate) async fn download(http: &Http, url: &str, max_bytes: usize) -> Result<String, Error> {
     let request = hyper::Request::get(url).body(Bytes::new())?;
     let text = match http.send(request, HttpLimits { max_bytes, timeout: DOWNLOAD_TIMEOUT }).await {
         Ok(response) if response.status() != 200 => Err(format!("HTTP status {}", response.status())),

@@ -34,6 +34,7 @@ fn the_example_shows_the_defaults() {
     expected.shaping.providers = all.shaping.providers.clone();
     expected.shaping.pools = all.shaping.pools.clone();
     expected.shaping.replies.clone_from(&all.shaping.replies);
+    expected.filter.feeds = all.filter.feeds.clone();
     expected.smtp.milters = all.smtp.milters.clone();
     assert_eq!(all, expected);
 }

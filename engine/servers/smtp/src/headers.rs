@@ -181,8 +181,8 @@ impl Pipeline<'_> {
             }
             None => {}
         }
-        if let Some(domain) = &scan.authenticated {
-            add(AUTHENTICATED_DOMAIN_HEADER, domain);
+        if let Some(identity) = &scan.identity {
+            add(AUTHENTICATED_DOMAIN_HEADER, &identity.domain);
         }
         if is_private && group.verdict.class == Class::Ham && group.verdict.decided_by.is_some() {
             add("X-Allowlist-Reason", &group.verdict.reason.to_string());
@@ -196,8 +196,9 @@ impl Pipeline<'_> {
             add("X-Envelope-To", &format!("<{}>", only.path));
         }
         if self.names_client() {
-            add("X-Client-Address", &self.remote.to_canonical().to_string());
-            add("X-Client-HELO", &self.client.hello);
+            let caller = self.original_caller(Some(scan));
+            add("X-Client-Address", &caller.client.to_canonical().to_string());
+            add("X-Client-HELO", caller.hello);
         }
         add("X-Queue-ID", self.queue_id);
         fields.into()

@@ -87,7 +87,7 @@ impl Pipeline<'_> {
                 if text.is_open() {
                     return Ok(Partial::Header(text.into_pieces()));
                 }
-                let text = self.check_header(text).await?;
+                let text = self.check_header(text, transaction).await?;
                 let spool = Spool::new(self.inbound.mail.store()).map_err(replies::of_error)?;
                 let (prefix, pieces) = self.begin(text, transaction).await?;
                 (Box::new(spool), prefix, pieces)
@@ -109,7 +109,9 @@ impl Pipeline<'_> {
                 Ok(Content::Spooled(blob, prefix))
             }
             // The whole message is header.
-            Partial::Header(pieces) => self.check_header(Text::split(pieces)).await.map(Content::Memory),
+            Partial::Header(pieces) => {
+                self.check_header(Text::split(pieces), transaction).await.map(Content::Memory)
+            }
         }
     }
 

@@ -55,6 +55,7 @@ pub use record::DeliveryObserver;
 pub use retries::Retries;
 pub use settings::Settings;
 pub use stored::{Rejected, StoredMessage, Submitter};
+pub use submission::refusal_of_repeated;
 
 use estafette_auth::Authenticator;
 use estafette_delivery::Acceptor;

@@ -52,11 +52,7 @@ impl Inbound {
                 Kind::Mx | Kind::Submission => Origin::Submission,
             },
             node: self.mail.peers().id().0,
-            client: format!(
-                "{} ({})",
-                remote.to_canonical(),
-                client.map_or("no HELO", |client| &client.hello)
-            ),
+            client: describe_client(remote, client.map_or("no HELO", |client| &client.hello)),
             sender: sender.to_string(),
             submitter: identity.and_then(|identity| self.acceptor.submitter(identity.account, sender)),
             ..Message::default()
@@ -110,7 +106,9 @@ impl Pipeline<'_> {
         };
         let results = scan.map(|scan| &scan.results).or(self.milter_results.get());
         let results = results.map(|results| encode_results(results)).unwrap_or_default();
-        Message { subject, message_id, size, results, ..self.describe_envelope() }
+        let caller = self.original_caller(scan);
+        let client = describe_client(caller.client, caller.hello);
+        Message { client, subject, message_id, size, results, ..self.describe_envelope() }
     }
 
     /// Records that the recipients at `indexes` got a failure reply to the message's content.
@@ -140,6 +138,10 @@ impl Pipeline<'_> {
         let record = self.inbound.acceptor.undelivered(self.id, message, recipients);
         self.inbound.mail.shards().record_now(None, vec![record]).await;
     }
+}
+
+fn describe_client(address: IpAddr, hello: &str) -> String {
+    format!("{} ({hello})", address.to_canonical())
 }
 
 fn position(index: usize) -> u32 {

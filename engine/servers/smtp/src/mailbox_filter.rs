@@ -65,14 +65,22 @@ impl MailboxFilter for VariantFilter<'_> {
         resolved.is_some_and(|resolved| resolved.owner == owner)
     }
 
-    fn protected(&self) -> Option<&Protected> {
-        let (scan, group) = self.scanned.scan.zip(self.variant.group)?;
+    fn is_scanned(&self) -> bool {
+        self.scanned.scan.is_some() && self.variant.group.is_some()
+    }
+
+    fn is_ham(&self) -> bool {
+        // Only a submission within one customer lacks a verdict.
+        let Some((scan, group)) = self.scanned.scan.zip(self.variant.group) else { return true };
         let sender = self.pipeline.envelope.reverse_path.to_string();
-        scan.protected.as_ref().filter(|_| {
-            group.may_forward
-                && group.impersonation.is_none()
-                && self.pipeline.inbound.spam_filter.is_ham_for_all(scan, &sender)
-        })
+        group.may_forward
+            && group.impersonation.is_none()
+            && self.pipeline.inbound.spam_filter.is_ham_for_all(scan, &sender)
+    }
+
+    fn protected(&self) -> Option<&Protected> {
+        let scan = self.scanned.scan.filter(|_| self.variant.group.is_some())?;
+        scan.protected.as_ref().filter(|_| self.is_ham())
     }
 
     fn decide(&self, recipient: usize, account: AccountId) -> BoxFuture<'_, Result<FilteredCopy, Problem>> {
@@ -106,6 +114,7 @@ impl VariantFilter<'_> {
         let address = self.indexes.get(recipient).and_then(|at| scanned.recipients.addresses.get(*at));
         let spam_filter = &pipeline.inbound.spam_filter;
         let sender = pipeline.envelope.reverse_path.to_string();
+        spam_filter.read_user_histories(scan, &[account.0]).await;
         let group = spam_filter.decide_mailbox(scan, &sender, address.map_or("", String::as_str), account);
         spam_filter.check_virus_scan(&pipeline.caller(), scan, std::slice::from_ref(&group))?;
         if group.disposition != Disposition::Deliver {

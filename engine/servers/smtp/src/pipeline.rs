@@ -24,7 +24,8 @@ use estafette_smtp::Reply;
 use estafette_smtp::server::{Kind, Peer as Client};
 use estafette_spam_checks::verdict::StageResult;
 use estafette_spam_filter::{
-    Caller, Group, MailTransaction, PolicyOwner, Refusal, ResolvedRecipient, ScanInput, ScanResult, Unscanned,
+    Caller, Group, MailTransaction, PolicyOwner, Refusal, Relay, ResolvedRecipient, ScanInput, ScanResult,
+    Unscanned,
 };
 use estafette_types::{AccountId, Envelope, ForwardPath};
 use futures_util::future::BoxFuture;
@@ -50,6 +51,8 @@ pub(crate) struct Transaction {
     pub(crate) sending: estafette_sending_limits::SentCounts,
     /// Whether the accepted recipients take the message only if its sender is proven.
     pub(crate) needs_proof: Option<bool>,
+    /// Whether a RCPT command has named a spamtrap, even if it was refused.
+    pub(crate) names_spamtrap: bool,
     /// The first accepted recipients, in order.
     routes: Vec<(ForwardPath, Route)>,
     targets: usize,
@@ -205,13 +208,17 @@ impl Pipeline<'_> {
     ) -> Result<Content, Reply> {
         match partial {
             Some(partial) => self.finish_spooling(partial, rest, transaction).await,
-            None => self.check_header(Text::split(rest)).await.map(Content::Memory),
+            None => self.check_header(Text::split(rest), transaction).await.map(Content::Memory),
         }
     }
 
     /// Finds the end of the header, rejects a mail loop, checks and completes a submission, and
-    /// removes forged result headers.
-    pub(crate) async fn check_header(&self, mut text: Text) -> Result<Text, Reply> {
+    /// removes forged result headers. Behind a trusted relay, only the header tells who hit a spamtrap.
+    pub(crate) async fn check_header(
+        &self,
+        mut text: Text,
+        transaction: &Transaction,
+    ) -> Result<Text, Reply> {
         if text.has_large_header() {
             offload().await;
         }
@@ -225,8 +232,19 @@ impl Pipeline<'_> {
         if let Some(identity) = &self.client.identity {
             self.check_submission(&mut text, identity.account).await?;
         }
+        if transaction.names_spamtrap
+            && let Some(client) = self.trusted_relay(&text).as_ref().and_then(Relay::client)
+        {
+            self.inbound.spam_filter.record_spamtrap_hit(client.address);
+        }
         self.remove_forged(&mut text);
         Ok(text)
+    }
+
+    /// Returns the trusted relay from which a message came, with what its `Received` fields say.
+    fn trusted_relay(&self, text: &Text) -> Option<Relay> {
+        let header = text.pieces().next().filter(|_| self.is_filtered())?;
+        self.inbound.spam_filter.relay(self.remote, header)
     }
 
     /// [`Pipeline::resolve`] for a transaction that goes on.
@@ -317,7 +335,9 @@ impl Pipeline<'_> {
             Content::Spooled(blob, prefix) => {
                 let mut scan = prefix.as_mut().and_then(|prefix| prefix.scan.take());
                 if let Some(scan) = &mut scan {
-                    spam_filter.rescan(scan, &self.caller(), &recipients.addresses, blob).await;
+                    spam_filter
+                        .rescan(scan, &self.caller(), (&recipients.addresses, &recipients.accounts), blob)
+                        .await;
                 }
                 Ok(scan)
             }
@@ -339,7 +359,12 @@ impl Pipeline<'_> {
                     let mut scan = self.scan_text(&text, recipients, accounts, false).await;
                     self.inbound
                         .spam_filter
-                        .rescan(&mut scan, &self.caller(), &recipients.addresses, blob)
+                        .rescan(
+                            &mut scan,
+                            &self.caller(),
+                            (&recipients.addresses, &recipients.accounts),
+                            blob,
+                        )
                         .await;
                     scan
                 }
@@ -359,9 +384,12 @@ impl Pipeline<'_> {
         accounts: Vec<u64>,
         is_whole: bool,
     ) -> Box<ScanResult> {
+        let relay = self.trusted_relay(text);
+        let caller = self.caller().behind(relay.as_ref());
         let input = ScanInput {
-            client: self.remote.to_canonical(),
-            hello: self.client.hello.clone(),
+            client: caller.client.to_canonical(),
+            hello: caller.hello.to_owned(),
+            relay,
             sender: self.envelope.reverse_path.to_string(),
             recipients: recipients.addresses.clone(),
             accounts,
@@ -382,8 +410,8 @@ impl Pipeline<'_> {
         greylist: MailTransaction,
     ) -> Result<Vec<Group>, Reply> {
         let groups = scan.map(|scan| self.apply_policies(scan, recipients)).transpose()?;
-        let authenticated = scan.and_then(|scan| scan.authenticated.as_deref());
-        self.inbound.spam_filter.finish_greylisting(&self.caller(), greylist, authenticated)?;
+        let authenticated = scan.and_then(ScanResult::sender_name);
+        self.inbound.spam_filter.finish_greylisting(&self.caller(), greylist, authenticated.as_deref())?;
         if let Some((scan, groups)) = scan.zip(groups.as_deref()) {
             self.reject(scan, groups, recipients)?;
         }
@@ -455,6 +483,11 @@ impl Pipeline<'_> {
         filter.enabled
             && self.client.identity.is_none()
             && (self.kind == Kind::Mx || (self.kind == Kind::Lmtp && filter.lmtp))
+    }
+
+    /// Like [`Pipeline::caller`], with the client behind a trusted relay in place of that relay.
+    pub(crate) fn original_caller<'a>(&'a self, scan: Option<&'a ScanResult>) -> Caller<'a> {
+        self.caller().behind(scan.and_then(|scan| scan.relay.as_ref()))
     }
 
     pub(crate) fn caller(&self) -> Caller<'_> {

@@ -100,7 +100,8 @@ impl Pipeline<'_> {
         {
             let has_sender = self.envelope.reverse_path != ReversePath::Null;
             let dispositions = groups.iter().map(|group| group.disposition);
-            self.inbound.reports.count_message(self.remote, has_sender, scan, dispositions);
+            let client = self.original_caller(Some(scan)).client;
+            self.inbound.reports.count_message(client, has_sender, scan, dispositions);
         }
     }
 

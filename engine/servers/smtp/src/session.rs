@@ -378,8 +378,12 @@ impl SmtpService {
         refusal: &OnceLock<Reasons>,
     ) -> Result<(), Reply> {
         let relay = client.identity.is_some();
-        if self.kind == Kind::Mx && !relay {
-            self.inbound.spam_filter.check_spamtrap(self.peer.remote.ip(), &recipient.path.to_string());
+        if self.kind == Kind::Mx
+            && !relay
+            && self.inbound.spam_filter.is_spamtrap(&recipient.path.to_string())
+        {
+            self.transaction.names_spamtrap = true;
+            self.inbound.spam_filter.record_spamtrap_hit(self.peer.remote.ip());
         }
         self.inbound.acceptor.meter_recipient(&recipient.path).await;
         let mut route = self.inbound.acceptor.resolve(&recipient.path, relay);

@@ -9,7 +9,7 @@
 use crate::pipeline::{Channel, Pipeline};
 use crate::{Inbound, replies};
 use estafette_delivery::compose::Text;
-use estafette_message::originators;
+use estafette_message::{originators, repeated_fields};
 use estafette_smtp::{Error, Reply};
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address, ReversePath};
@@ -60,7 +60,8 @@ impl Pipeline<'_> {
     /// Checks the originators of a submitted message, and adds missing fields (RFC 6409 §8).
     ///
     /// # Errors
-    /// 550 5.7.1 for an originator that is unreadable or that the account may not send as.
+    /// 550 5.7.1 for an originator that is unreadable or that the account may not send as. 550 5.6.0
+    /// for a repeated field that must be single.
     pub(crate) async fn check_submission(&self, text: &mut Text, account: AccountId) -> Result<(), Reply> {
         if !text.has_whole_header() {
             return Err(Error::HeaderTooLarge.reply());
@@ -78,6 +79,9 @@ impl Pipeline<'_> {
             return Err(rejected(format!(
                 "<{address}>: Sender address in header rejected: not owned by user"
             )));
+        }
+        if let Some(reply) = text.pieces().next().and_then(|header| refusal_of_repeated(header)) {
+            return Err(reply);
         }
         if text.field("From").is_none() {
             let author = self.default_author(account);
@@ -125,6 +129,14 @@ fn header_addresses(text: &Text) -> Result<Vec<Address>, Reply> {
         }
     }
     Ok(addresses.into_iter().collect())
+}
+
+/// Returns the reply to a submission whose `header` repeats a field that RFC 5322 §3.6 allows only once.
+/// Receivers such as Gmail would refuse the message.
+pub fn refusal_of_repeated(header: &[u8]) -> Option<Reply> {
+    let names = repeated_fields(header).join(", ");
+    let text = || format!("Error: duplicate header: {names}; RFC 5322 allows only one");
+    (!names.is_empty()).then(|| Reply::new(550, (5, 6, 0), text()))
 }
 
 fn rejected(text: String) -> Reply {

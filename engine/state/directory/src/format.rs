@@ -2,6 +2,7 @@
 
 use crate::domain::claims::ClaimChange;
 use crate::ldap::LdapChange;
+use crate::lists::ListChange;
 use crate::{
     AclChange, Activity, CertificateChange, Change, ColdTierChange, CredentialChange, CredentialEdit,
     CustomerChange, DkimChange, ErasureStep, HostingChange, ImapImportChange, NodeChange, OpenIdChange,
@@ -15,7 +16,7 @@ cluster_formats!(Change {
         CreatePlan, ChangePlan, DeletePlan, CreateDomain, ChangeDomain, DeleteDomain, AddDomainAlias,
         RemoveDomainAlias, CreateAccount, CreateOperator, ChangeAccount, DeleteAccount, AddAddress,
         EnableAddress, RemoveAddress, SetPassword, SetServices, SetForwarding, ChangeMembers, CreateAlias,
-        ChangeAlias, DeleteAlias, List, SetCatchAll, SetShards, AssignShard, SetSettings, InitCluster,
+        ChangeAlias, DeleteAlias, SetCatchAll, SetShards, AssignShard, SetSettings, InitCluster,
         CreateJoinToken, RevokeJoinToken, AdmitNode, RemoveNode, PlaceShard, AddShards,
         SetClusterSettings, StartShardMove, FinishShardMove, AbortShardMove, RestartShardMove,
         SetShardMoveRate, ChangeFilter, SetBcc, SetResponder, SetSieve, SetSendAs, ChangeDomainSending,
@@ -31,6 +32,7 @@ cluster_formats!(Change {
     OpenId: 0,
     ColdTier: 0,
     Claim: 0,
+    List: 0,
     Shard: 1,
 });
 
@@ -123,6 +125,11 @@ cluster_formats!(HostingChange {
 cluster_formats!(ImapImportChange { FORMAT_FIRST: [Start, SetPaused, Cancel, Report, Wait] });
 
 cluster_formats!(LdapChange { FORMAT_FIRST: [Configure, Remove, Release, Step, Batch] });
+
+cluster_formats!(ListChange {
+    FORMAT_FIRST: [AliasSenders, Group],
+    FORMAT_V0_2: [MailingList, RemoveMember],
+});
 
 cluster_formats!(NodeChange { FORMAT_FIRST: [Address, Zone, State] });
 

@@ -380,6 +380,11 @@ pub enum Action {
     #[n(31)] Revive,
     /// Moves content to or from the cold tier. → [`Response::Done`].
     #[n(32)] Cold(#[n(0)] crate::cold::ColdAction),
+    /// Changes the history of senders. → [`Response::Done`].
+    #[n(33)] RecordSenders {
+        /// At most [`crate::SENDER_CHANGES_MAX`] changes, in order.
+        #[n(0)] changes: Vec<crate::SenderChange>,
+    },
 }
 
 estafette_record::cluster_formats!(Action {
@@ -389,6 +394,7 @@ estafette_record::cluster_formats!(Action {
         ClaimRecent, RecordSignIns, Replace, SetAnnotations, Edit, RecordDuplicates, Documents, History,
         Mirror, Revive,
     ],
+    FORMAT_V0_2: [RecordSenders],
 } nested { Cold: 0 });
 
 /// Identifies one auto-reply. All fields are hashes.
@@ -447,6 +453,7 @@ impl Action {
                 | Action::AutoReply { .. }
                 | Action::RecordSignIns { .. }
                 | Action::RecordDuplicates { .. }
+                | Action::RecordSenders { .. }
                 | Action::Cold(_)
         )
     }
@@ -477,7 +484,7 @@ impl Action {
             Action::Ensure | Action::Deliver { .. } | Action::Import { .. } => true,
             Action::Subscribe { .. } | Action::SetSpecialUse { .. } | Action::Withdraw { .. } => true,
             Action::AutoReply { .. } | Action::RecordSignIns { .. } => true,
-            Action::RecordDuplicates { .. } | Action::Mirror(_) => true,
+            Action::RecordDuplicates { .. } | Action::RecordSenders { .. } | Action::Mirror(_) => true,
             Action::DeleteAccount { .. } | Action::Purge | Action::Revive => true,
             // The account state records their effect.
             Action::Seal { .. } | Action::Unseal { .. } | Action::Adopt { .. } | Action::Clear { .. } => true,

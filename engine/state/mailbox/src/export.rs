@@ -20,6 +20,8 @@ pub enum Content {
     Objects,
     /// The sign-in history.
     SignIns,
+    /// The history of senders.
+    Senders,
     /// The deleted messages that the history keeps.
     DeletedMail,
     /// The earlier versions of contacts and events.
@@ -41,6 +43,7 @@ impl Content {
             Kind::Collection | Kind::Document => Some(Content::Documents),
             Kind::Object => Some(Content::Objects),
             Kind::SignIns => Some(Content::SignIns),
+            Kind::Senders => Some(Content::Senders),
             Kind::DeletedEmail => Some(Content::DeletedMail),
             Kind::PastDocument => Some(Content::PastDocuments),
             // Counters and indexes.

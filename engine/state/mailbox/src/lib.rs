@@ -65,6 +65,7 @@ mod page_index;
 mod pages;
 pub mod read;
 mod rows;
+mod senders;
 mod sign_ins;
 mod structure;
 mod tables;
@@ -117,6 +118,10 @@ pub use objects::{
 pub use rows::{
     AccountRow, AccountState, Delivered, LogHead, MailboxRow, MessageRow, NameRow, ShardMoveId, SpecialUse,
     Totals,
+};
+pub use senders::{
+    KnownSender, Newcomer, SENDER_CHANGES_MAX, SenderChange, SenderDecision, SenderEvent, SenderRecord,
+    known_senders, sender_record,
 };
 pub use sign_ins::{SIGN_INS_MAX, SignIn, SignInAttempt, SignInHistory, SignInProtocol, SignInResult};
 pub use structure::{STRUCTURES_BYTES, Structures};

@@ -3,7 +3,7 @@
 //! Related rows, such as a mailbox and its messages, must be read from the same snapshot.
 
 use crate::block;
-use crate::email::{Copies, EmailContent, EmailRow};
+use crate::email::{Copies, EmailContent, EmailRow, ThreadLinks};
 use crate::error::{Error, HexKey};
 use crate::flags::KeywordTable;
 use crate::key::{AccountRef, Kind, MailboxRef, Parsed, after};
@@ -185,6 +185,19 @@ pub fn name<R: Read + ?Sized>(
     name: &MailboxName,
 ) -> Result<Option<NameRow>, Error> {
     row(rows, Kind::Name, at.key(Kind::Name, name.as_str().as_bytes()), NameRow::decode)
+}
+
+/// Returns whether an email of the account has one of these links.
+///
+/// # Errors
+/// [`Error`] if the store fails.
+pub fn has_thread<R: Read + ?Sized>(rows: &R, at: AccountRef, links: &ThreadLinks) -> Result<bool, Error> {
+    for link in links.iter() {
+        if row(rows, Kind::Link, at.indexed(Kind::Link, link), |_| Some(()))?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Lists all mailbox names in byte order.

@@ -112,6 +112,8 @@ tables! {
         14 Mirror: "import state", blob: None;
         /// Some of the IDs that the Sieve test `duplicate` has seen.
         15 Duplicates: "duplicate list", blob: None;
+        /// A page of the history of senders.
+        25 Senders: "history of senders", blob: None;
     }
     Mailbox {
         /// Counters of a mailbox.

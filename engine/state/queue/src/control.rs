@@ -58,10 +58,16 @@ pub struct Forwarders {
     #[n(1)] pub last: Forwarder,
     /// The action if the copy fails; `None` if an operator has cancelled it.
     #[n(2)] pub fallback: Option<Fallback>,
-    /// When the copy gets a new From and our signature; `None` if it must get neither.
+    /// When the copy gets a new From, which we sign; `None` if it must keep its own.
     #[n(3)] pub rewrite: Option<Rewrite>,
     /// The other accounts and aliases that name the address and share the copy, if there are any.
     #[n(4)] pub others: Option<Vec<(Forwarder, Fallback)>>,
+    /// `Some(true)` if the copy is not spam for the operator, so that its forwarder and the provider sign
+    /// it. It is set only from cluster format 4 on.
+    #[n(5)] pub is_ham: Option<bool>,
+    /// The group, if the address is a member of a mailing list. Such a copy has header fields of its own.
+    /// No group is a list before cluster format 4.
+    #[n(6)] pub list: Option<AccountId>,
 }
 
 impl Forwarders {

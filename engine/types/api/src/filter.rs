@@ -309,3 +309,36 @@ pub struct WhatIf {
     /// The hypothetical verdict.
     pub verdict: Verdict,
 }
+
+/// The folder in which an owner wants the mail of a sender.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum SenderFolder {
+    /// The owner has moved a message into Junk.
+    Junk,
+    /// The owner has moved a message out of Junk, or released it from the quarantine.
+    Inbox,
+}
+
+impl SenderFolder {
+    /// Returns the name in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            SenderFolder::Junk => "junk",
+            SenderFolder::Inbox => "inbox",
+        }
+    }
+}
+
+/// What the last move of a sender's mail has decided for its further messages.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SenderDecision {
+    /// The From address, followed by ` via DOMAIN` if only that domain has authenticated the mail.
+    pub sender: String,
+    /// Where its mail goes.
+    pub decision: SenderFolder,
+    /// The time of the move, in milliseconds since the Unix epoch.
+    pub time_ms: u64,
+    /// The first contact with the sender, in milliseconds since the Unix epoch.
+    pub first_ms: u64,
+}

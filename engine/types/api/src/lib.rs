@@ -52,6 +52,7 @@ mod import_export;
 mod leavers;
 mod list;
 mod mailbox;
+mod mailing_list;
 mod message_log;
 mod migration;
 mod openid;
@@ -138,7 +139,7 @@ pub use error::{ErrorBody, ErrorValue};
 pub use estafette_model::*;
 pub use filter::{
     Effect, EffectivePolicy, ExplainQuery, Explanation, FilterCheck, FilterPolicy, FilterPolicyUpdate,
-    InheritedEntry, PolicySources, StageResult, StageScore, Verdict, WhatIf,
+    InheritedEntry, PolicySources, SenderDecision, SenderFolder, StageResult, StageScore, Verdict, WhatIf,
 };
 pub use health::{HealthCheck, HealthChecks, HealthSeverity, HealthStatus};
 pub use history::{
@@ -156,6 +157,7 @@ pub use import_export::{
 pub use leavers::{ForwardConfirmation, RefusedRevocation, RevokedSettings, SettingsRevocation};
 pub use list::{AccountDeleteQuery, ConfirmQuery, DeleteQuery, Deletion, Empty, ListQuery, Order, Page};
 pub use mailbox::{CreatedMailbox, MailboxList, NewMailbox};
+pub use mailing_list::{MailingList, MailingListUpdate};
 pub use message_log::{
     Statistics, StatisticsQuery, StatisticsRow, Trace, TraceEvent, TracePage, TraceQuery, TraceRecipient,
 };

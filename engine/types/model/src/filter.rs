@@ -79,6 +79,25 @@ pub struct FilterSources {
     pub update: Option<FilterUpdateStatus>,
     /// The DNS blocklists that have refused a query within the last hour.
     pub refusing_blocklists: Vec<String>,
+    /// The state of each feed in `filter.feeds`.
+    #[serde(default)]
+    #[schema(required)]
+    pub feeds: Vec<FilterFeedStatus>,
+}
+
+/// The state of one subscribed feed on one node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct FilterFeedStatus {
+    /// The URL of the feed.
+    pub url: String,
+    /// The number of checksums in use. It is 0 once the feed has expired.
+    pub checksums: u64,
+    /// The time at which the publisher signed the last accepted file, in ms since 1970.
+    pub issued_ms: Option<u64>,
+    /// The time of the last attempt to download the feed, in ms since 1970.
+    pub checked_ms: Option<u64>,
+    /// The reason why the last attempt failed, in English; `null` if it succeeded.
+    pub error: Option<String>,
 }
 
 /// The state of signed updates on one node.
@@ -99,6 +118,8 @@ pub struct FilterUpdateStatus {
 pub struct FilterStatus {
     /// One item for each node that responded.
     pub items: Vec<FilterSources>,
+    /// The public key of this site's feed; `null` unless `filter.publish_feed` is set.
+    pub feed_public_key: Option<String>,
     /// The IDs of the nodes that did not respond.
     pub unreachable_nodes: Vec<u64>,
 }

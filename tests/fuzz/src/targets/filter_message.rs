@@ -5,6 +5,8 @@ use crate::bounded;
 use estafette_spam_checks::Message;
 use estafette_spam_checks::bayes::{Corpus, Excerpt, Sample};
 use estafette_spam_checks::builtin_rules::matching_builtins;
+use estafette_spam_checks::candidates::{self, Envelope, Familiarity, NAMED_MAX, SENDERS_MAX};
+use estafette_spam_checks::network::is_zone;
 use estafette_spam_checks::phishing::{Organization, Phishing};
 use estafette_spam_checks::sketch::{Campaigns, Checksums};
 use std::sync::LazyLock;
@@ -21,6 +23,9 @@ pub(super) fn run(data: &[u8]) {
         for finding in phishing.examine(&message, &[own]) {
             assert!(finding.warning.is_none_or(|value| value.bytes().all(|b| (b' '..=b'~').contains(&b))));
         }
+        let envelope = Envelope { hello: "", sender: "", recipients: &[] };
+        let domains = candidates::choose(&message, Some(envelope), phishing, |_| Familiarity::Unknown);
+        assert!(domains.len() <= SENDERS_MAX + NAMED_MAX && domains.iter().all(|one| is_zone(&one.name)));
         let _ = Corpus::decode(&[b"estcor\0\x03", data].concat());
         let checksums = Checksums::of(&message);
         let mut campaigns = Campaigns::default();

@@ -7,9 +7,9 @@ use estafette_types::Domain;
 pub fn run(data: &[u8]) {
     let _ = Bounce::parse(data);
     let message = [b"Received: by a\r\n", data, b"\r\n\r\n"].concat();
-    let protected =
-        Protected { author: "a@example.net".to_owned(), header: message.clone(), is_dkim_aligned: true };
-    if protected.rewrite_of(&NewBlob::of(vec![message.clone().into()])).is_none() {
+    let author = "a@example.net".to_owned();
+    let protected = Protected { author, header: message.clone(), is_dkim_aligned: true, is_enforced: true };
+    if protected.rewrite_of(&NewBlob::of(vec![message.clone().into()]), true).is_none() {
         return;
     }
     let domain = Domain::parse("example.org").unwrap();

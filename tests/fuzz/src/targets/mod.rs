@@ -19,7 +19,9 @@ mod dkim_sign;
 mod dns_check;
 mod dns_policy;
 mod dsn_recipients;
+mod filter_feed;
 mod filter_message;
+mod filter_received;
 mod filter_update;
 mod forwarding;
 mod http_credentials;
@@ -96,7 +98,9 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("dns_check", dns_check::run),
     ("dns_policy", dns_policy::run),
     ("dsn_recipients", dsn_recipients::run),
+    ("filter_feed", filter_feed::run),
     ("filter_message", filter_message::run),
+    ("filter_received", filter_received::run),
     ("filter_update", filter_update::run),
     ("forwarding", forwarding::run),
     ("http_credentials", http_credentials::run),

@@ -82,12 +82,14 @@ fn is_within(name: &str, zone: &str) -> bool {
     name.strip_suffix(zone).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
 }
 
-/// Refuses a public suffix, and a name that is, contains or lies within one of the server's own names.
-/// It may lie within such a name if its `parent` does, because an operator has allowed that parent.
+/// Refuses a public suffix, and a name that is, contains or lies within one of the server's own names,
+/// including `dkim.provider_domain`. It may lie within such a name if its `parent` does, because an
+/// operator has allowed that parent.
 fn check_not_reserved(api: &Api, name: &Domain, parent: Option<&HostedDomain>) -> Result<(), ApiError> {
     let ascii = name.to_ascii();
     let below = format!("a.{ascii}");
-    let hosts = [api.public.configured_names(), api.public.node_hosts()].concat();
+    let mut hosts = [api.public.configured_names(), api.public.node_hosts()].concat();
+    hosts.extend(api.health.records.keyring.configured_provider_domain().map(|name| name.to_ascii()));
     let is_allowed_in = |host: &str| parent.is_some_and(|parent| is_within(&parent.name.to_ascii(), host));
     let overlaps =
         |host: &String| is_within(host, &ascii) || (is_within(&ascii, host) && !is_allowed_in(host));

@@ -11,6 +11,7 @@ pub(crate) mod customers;
 pub(crate) mod dns;
 mod hosts;
 pub(crate) mod list_policy;
+pub(crate) mod mailing_lists;
 pub(crate) mod migration;
 pub(crate) mod plans;
 pub(crate) mod reports;

@@ -12,6 +12,7 @@ pub(crate) mod extract;
 pub(crate) mod listen;
 pub(crate) mod openapi;
 pub(crate) mod paging;
+pub(crate) mod plain_page;
 pub(crate) mod proxy;
 pub(crate) mod public;
 pub(crate) mod socket;

@@ -2,6 +2,7 @@
 //! classifier, and for `/filter/explain`.
 
 mod inheritance;
+mod senders;
 
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
@@ -10,6 +11,8 @@ use crate::router::{Route, routes};
 use crate::{ApiError, MailApi, convert};
 use axum::Json;
 use axum::extract::State;
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse, Response};
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_directory::{
@@ -22,6 +25,7 @@ use estafette_spam_checks::verdict::{DENYLIST, decide};
 use estafette_spam_filter::ScanInput;
 use estafette_types::{AccountId, DomainId, Network};
 use inheritance::policy;
+use senders::{list_decisions, undo_decision};
 use std::net::{IpAddr, Ipv4Addr};
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -29,10 +33,13 @@ pub(crate) fn routes() -> Vec<Route> {
         op::ShowFilter => show,
         op::ChangeFilter => change,
         op::ShowFilterStatus => status,
+        op::DownloadFilterFeed => feed,
         op::ShowDomainFilter => show_domain,
         op::ChangeDomainFilter => change_domain,
         op::ShowAccountFilter => show_account,
         op::ChangeAccountFilter => change_account,
+        op::ListSenderDecisions => list_decisions,
+        op::UndoSenderDecision => undo_decision,
         op::ResetAccountTraining => reset_account_training,
         op::ResetClusterTraining => reset_cluster_training,
         op::ExplainMessage => explain,
@@ -155,6 +162,19 @@ async fn status(State(api): State<MailApi>) -> Result<Json<wire::FilterStatus>, 
     Ok(Json(api.group.spam_filter.status().await))
 }
 
+/// Handles [`op::DownloadFilterFeed`].
+async fn feed(State(api): State<MailApi>) -> Result<Response, ApiError> {
+    let file = std::sync::Arc::clone(&api.group.spam_filter).feed_file().await.map_err(|error| {
+        tracing::warn!(%error, "cannot build the filter's feed");
+        ApiError::Unexpected
+    })?;
+    let Some(file) = file else {
+        let message = "this site publishes no feed; its operator can set filter.publish_feed";
+        return Err(Coded::new(StatusCode::NOT_FOUND, "no-feed", message).into());
+    };
+    Ok(([(header::CONTENT_TYPE, "text/plain")], file).into_response())
+}
+
 /// Handles [`op::ShowDomainFilter`].
 async fn show_domain(
     State(api): State<MailApi>,
@@ -198,6 +218,7 @@ async fn reset_account_training(
     Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::Empty>, ApiError> {
     caller.permit(&api.directory(), account, Permission::ChangeFilter)?;
+    api.group.spam_filter.undo_history(account, None).await?;
     api.group.spam_filter.publish(Event::Reset(Scope::Account(account.0)));
     Ok(Json(wire::Empty {}))
 }
@@ -227,6 +248,7 @@ async fn explain(
     let arrival = ScanInput {
         signed_header: None,
         client: IpAddr::V4(Ipv4Addr::LOCALHOST),
+        relay: None,
         hello: "[unknown]".to_owned(),
         sender: String::new(),
         recipients: Vec::new(),

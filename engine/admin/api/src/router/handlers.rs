@@ -65,6 +65,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     domains::customers::routes,
     domains::dns::routes,
     domains::list_policy::routes,
+    domains::mailing_lists::routes,
     domains::migration::routes,
     domains::migration::accounts::routes,
     domains::migration::probe::routes,

@@ -3,6 +3,7 @@
 mod explain;
 mod policy;
 mod quarantine;
+mod sender;
 mod status;
 
 pub use explain::ExplainArguments;
@@ -22,7 +23,10 @@ pub enum FilterCommand {
     /// Manage quarantined messages
     #[command(subcommand)]
     Quarantine(quarantine::QuarantineCommand),
-    /// Delete the training data of an account
+    /// List or undo what a user has decided by moving mail into or out of Junk
+    #[command(subcommand)]
+    Sender(sender::SenderCommand),
+    /// Delete the training data of an account, and its history of senders
     Reset {
         /// Username or address
         #[arg(required_unless_present = "cluster")]
@@ -43,6 +47,7 @@ impl FilterCommand {
             FilterCommand::Policy(arguments) => arguments.run(context),
             FilterCommand::Status => status::run(context),
             FilterCommand::Quarantine(command) => command.run(context),
+            FilterCommand::Sender(command) => command.run(context),
             FilterCommand::Reset { account, .. } => reset(context, account),
         }
     }

@@ -89,6 +89,21 @@ impl Source<'_> {
         self.json(archive, "sign-ins", &entries.collect())
     }
 
+    pub(super) fn senders(&self, archive: &mut Archive<'_>) -> Result<(), Error> {
+        let senders = estafette_mailbox::known_senders(self.view.rows(), self.view.at())?;
+        let entries = senders.into_iter().map(|sender| {
+            let decision = sender.decision.map(|(decision, _)| match decision {
+                estafette_mailbox::SenderDecision::Junk => "junk",
+                estafette_mailbox::SenderDecision::Inbox => "inbox",
+            });
+            json!({
+                "sender": sender.name, "first_ms": sender.first_ms, "last_ms": sender.last_ms(),
+                "kept": sender.kept, "written_ms": sender.written_ms, "decision": decision,
+            })
+        });
+        self.json(archive, "senders", &entries.collect())
+    }
+
     pub(super) fn deleted_mail(&self, archive: &mut Archive<'_>, since_ms: u64) -> Result<(), Error> {
         let history = History::open(self.view.rows().clone(), self.view.at(), Past::DeletedSince(since_ms))?;
         let mut next = Some(0);

@@ -122,13 +122,14 @@ impl Source<'_> {
         }
         for content in Content::all() {
             match content {
-                Content::Objects | Content::SignIns if !options.with_settings => {}
+                Content::Objects | Content::SignIns | Content::Senders if !options.with_settings => {}
                 Content::DeletedMail | Content::PastDocuments if !options.with_history => {}
                 Content::Mail => self.all_mail(archive, options.format)?,
                 Content::Folders => self.folders(archive)?,
                 Content::Documents => self.documents(archive)?,
                 Content::Objects => self.objects(archive)?,
                 Content::SignIns => self.sign_ins(archive)?,
+                Content::Senders => self.senders(archive)?,
                 Content::DeletedMail => self.deleted_mail(archive, since_ms)?,
                 Content::PastDocuments => self.past_documents(archive, since_ms)?,
             }

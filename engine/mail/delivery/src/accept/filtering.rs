@@ -24,6 +24,13 @@ pub trait MailboxFilter: Sync {
     /// Applies the lists and the policy of the account. A problem defers the recipient.
     fn decide(&self, recipient: usize, account: AccountId) -> BoxFuture<'_, Result<FilteredCopy, Problem>>;
 
+    /// Returns whether the filter has examined the message.
+    fn is_scanned(&self) -> bool;
+
+    /// Returns whether this server may sign a forwarded copy. It must be ham under the operator's policy
+    /// too, because a customer can allow anything.
+    fn is_ham(&self) -> bool;
+
     /// Returns the message's DMARC result if this server may sign a forwarded copy under a new From.
     fn protected(&self) -> Option<&Protected>;
 }

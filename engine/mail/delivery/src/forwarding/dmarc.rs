@@ -5,6 +5,7 @@
 //! Invariant: a copy may be rewritten only if its single From field is the one that DMARC has verified.
 
 use crate::compose::Text;
+use crate::lists::is_list_field;
 use estafette_mime::{field_values, fields};
 use estafette_queue::Rewrite;
 use estafette_raft::NewBlob;
@@ -15,7 +16,7 @@ const HEADER_MAX_BYTES: u64 = 64 * 1024;
 /// The fields that are added or removed when the copy is sent.
 const CHANGED_LATER: [&str; 4] = ["Return-Path", "Delivered-To", "X-Loop-Token", super::token::TOKEN_HEADER];
 
-/// A message that has passed DMARC under the policy `quarantine` or `reject`.
+/// A message that has passed DMARC.
 #[derive(Clone, Debug)]
 pub struct Protected {
     /// The From address, in lower case.
@@ -24,12 +25,20 @@ pub struct Protected {
     pub header: Vec<u8>,
     /// Whether an aligned DKIM signature is valid.
     pub is_dkim_aligned: bool,
+    /// Whether the policy is `quarantine` or `reject`.
+    pub is_enforced: bool,
 }
 
 impl Protected {
     /// Returns when From must be replaced in a `copy` of the message; `None` if that is not allowed.
-    pub fn rewrite_of(&self, copy: &NewBlob) -> Option<Rewrite> {
-        let text = Text::split(copy.read(0..copy.len().min(HEADER_MAX_BYTES)).ok()?);
+    /// `is_of_list` says that the copy gets the fields of a mailing list. If those break the author's
+    /// signature, From is replaced under any policy.
+    pub fn rewrite_of(&self, copy: &NewBlob, is_of_list: bool) -> Option<Rewrite> {
+        let is_broken_by_list = is_of_list && self.is_dkim_aligned && signs_list_fields(&self.header);
+        if !self.is_enforced && !is_broken_by_list {
+            return None;
+        }
+        let text = beginning(copy)?;
         let header = text.pieces().next()?;
         let from: Vec<&[u8]> = field_values(header, "From").collect();
         let &[from] = from.as_slice() else { return None };
@@ -37,11 +46,24 @@ impl Protected {
             && !text.has_bare_newline_in_header()
             && field_values(&self.header, "From").eq([from])
             && estafette_message::originators(from)?.iter().all(|one| one.to_lowercase() == self.author);
-        is_verified.then(|| match self.is_dkim_aligned && keeps_signatures(&self.header, header) {
-            true => Rewrite::IfConverted,
-            false => Rewrite::Always,
-        })
+        let stays_signed =
+            || self.is_dkim_aligned && !is_broken_by_list && keeps_signatures(&self.header, header);
+        is_verified.then(|| if stays_signed() { Rewrite::IfConverted } else { Rewrite::Always })
     }
+}
+
+fn beginning(copy: &NewBlob) -> Option<Text> {
+    Some(Text::split(copy.read(0..copy.len().min(HEADER_MAX_BYTES)).ok()?))
+}
+
+/// Returns whether a signature in `header` covers a field of a mailing list, or the absence of one.
+fn signs_list_fields(header: &[u8]) -> bool {
+    field_values(header, "DKIM-Signature").flat_map(signed_names).any(is_list_field)
+}
+
+/// Returns whether the fields of a mailing list could break a signature of `copy`.
+pub(super) fn is_broken_by_list_fields(copy: &NewBlob) -> bool {
+    beginning(copy).is_none_or(|text| text.pieces().next().is_some_and(|header| signs_list_fields(header)))
 }
 
 /// Returns the field names in the `h=` tag of a DKIM signature (RFC 6376 §3.5).

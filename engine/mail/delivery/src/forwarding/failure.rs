@@ -33,10 +33,11 @@ pub(super) struct Failure {
 }
 
 impl Acceptor {
-    /// Applies the fallbacks of the failed recipients at `indexes` of the queue entry `id`.
+    /// Applies the fallbacks of the failed recipients at `indexes` of the queue entry `id`, and removes
+    /// the bad addresses among them from their mailing lists.
     ///
     /// # Errors
-    /// Fails if the shard of an owner is unavailable.
+    /// Fails if the directory or the shard of an owner is unavailable.
     #[crate::boxed]
     pub async fn return_forwards(
         &self,
@@ -45,6 +46,10 @@ impl Acceptor {
         indexes: &[u32],
         body: &NewBlob,
     ) -> Result<(), Error> {
+        self.remove_refused_members(entry, indexes).await.map_err(|error| match error {
+            estafette_node::Error::Raft(error) => Error::Raft(error),
+            _ => Error::Unexpected,
+        })?;
         for index in indexes {
             if let Some(copy) = self.quarantined_copy(entry, *index) {
                 self.queue().enqueue(copy, vec![body.clone()]).await?;

@@ -17,8 +17,8 @@ pub use token::mark_forward;
 
 use crate::accept::filtering::Reception;
 use crate::plan::{Owners, Plan};
-use crate::{Acceptor, Incoming};
-use estafette_directory::{Directory, MailboxTarget, Targets};
+use crate::{Acceptor, Incoming, Source};
+use estafette_directory::{Directory, FORMAT_V0_2, MailboxTarget, Targets};
 use estafette_queue::{Fallback, Forwarder, Forwarders};
 use estafette_types::{AccountId, Address, DomainId, DsnNotify, ForwardPath};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -75,13 +75,15 @@ impl Acceptor {
         if recipients.values().all(Option::is_none) {
             return;
         }
-        if let Some(protected) = reception.filter.and_then(|filter| filter.protected()) {
-            let mut known = BTreeMap::new();
-            for (new, _) in &plan.outside {
-                let Some(Some(hops)) = recipients.get_mut(&new.address) else { continue };
-                let version = plan.edits.of_queued(new);
-                let copy = plan.edits.blob(version).unwrap_or(&incoming.body);
-                hops.rewrite = *known.entry(version).or_insert_with(|| protected.rewrite_of(copy));
+        crate::lists::mark_copies(&self.directory().read(), recipients);
+        preserve_dmarc(incoming, reception, plan, recipients);
+        // Without a filter, the operator trusts the client. A requeued message has lost its verdict.
+        let is_received = matches!(incoming.source, Source::Received { .. });
+        let is_ham = is_received && reception.filter.is_none_or(|filter| filter.is_ham());
+        // A replica that runs version 0.1 would drop the mark.
+        if is_ham && self.directory().read().format() >= FORMAT_V0_2 {
+            for hops in recipients.values_mut().flatten() {
+                hops.is_ham = Some(true);
             }
         }
         assign_failures(&self.directory().read(), plan, recipients);
@@ -106,6 +108,40 @@ impl Acceptor {
         targets.mailboxes.retain(|mailbox| mailbox.account != account);
         targets.mailboxes.push(MailboxTarget { account, shard, detail: None, is_bcc: false });
         Some(account)
+    }
+}
+
+/// Decides when each forwarded copy gets a new From. If a copy for a member of a mailing list may need one
+/// and cannot get it, the copy leaves without the fields of the list.
+fn preserve_dmarc(
+    incoming: &Incoming,
+    reception: &Reception<'_>,
+    plan: &Plan,
+    recipients: &mut BTreeMap<Address, Option<Forwarders>>,
+) {
+    let protected = reception.filter.and_then(|filter| filter.protected());
+    // The author's domain signs the first kind anew. The second has no DMARC result to lose.
+    let needs_no_signature = incoming.submitter.is_some()
+        || (protected.is_none()
+            && reception.filter.is_some_and(|filter| filter.is_scanned() && filter.is_ham()));
+    let mut known = BTreeMap::new();
+    for (new, _) in &plan.outside {
+        let Some(Some(hops)) = recipients.get_mut(&new.address) else { continue };
+        let version = plan.edits.of_queued(new);
+        let copy = plan.edits.blob(version).unwrap_or(&incoming.body);
+        let is_of_list = hops.list.is_some();
+        let (rewrite, stays_of_list) = *known.entry((version, is_of_list)).or_insert_with(|| {
+            let rewrite = protected.and_then(|protected| protected.rewrite_of(copy, is_of_list));
+            let is_harmless = || {
+                rewrite.is_some()
+                    || needs_no_signature
+                    || protected.is_some_and(|protected| !protected.is_dkim_aligned)
+                    || !dmarc::is_broken_by_list_fields(copy)
+            };
+            (rewrite, is_of_list && is_harmless())
+        });
+        hops.rewrite = rewrite;
+        hops.list = hops.list.filter(|_| stays_of_list);
     }
 }
 

@@ -13,6 +13,19 @@ quota-warning-body =
     This page shows what takes up the space:
     { $url }
 
+flood-subject = Your mailbox is being flooded
+flood-body =
+    Many senders that have never written to you are doing so now. Somebody may
+    have entered your address in many subscription forms. Until this ends, the
+    mail of such senders goes to Junk. Senders that you know still reach you.
+
+    A flood is often meant to hide one real message, such as a notice of a
+    payment or of a changed password. Check your important accounts, and look
+    through Junk. Do not confirm any of the subscriptions.
+
+    If this much new mail is normal for you, switch off the check "Floods of
+    new senders" in the spam settings of your account.
+
 digest-subject = New messages in your quarantine
 digest-body =
     These messages for { $address } were put in quarantine during the last

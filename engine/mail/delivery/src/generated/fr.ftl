@@ -14,6 +14,20 @@ quota-warning-body =
     Cette page montre ce qui occupe la place :
     { $url }
 
+flood-subject = Votre boîte aux lettres est inondée
+flood-body =
+    De nombreux expéditeurs qui ne vous avaient jamais écrit le font en ce
+    moment. Quelqu’un a peut-être saisi votre adresse dans de nombreux
+    formulaires d’inscription. Tant que cela dure, leur courrier va dans les
+    indésirables. Les expéditeurs que vous connaissez vous parviennent toujours.
+
+    Une telle vague sert souvent à cacher un vrai message, comme un avis de
+    paiement ou de changement de mot de passe. Vérifiez vos comptes importants
+    et parcourez les indésirables. Ne confirmez aucune de ces inscriptions.
+
+    Si un tel volume est normal pour vous, désactivez le contrôle « Vagues de
+    nouveaux expéditeurs » dans les réglages antispam de votre compte.
+
 digest-subject = Nouveaux messages dans votre quarantaine
 digest-body =
     Ces messages pour { $address } ont été mis en quarantaine depuis un jour.

@@ -66,12 +66,18 @@ pub struct Notice {
     pub values: Vec<(&'static str, String)>,
 }
 
+pub(crate) fn https_url(host: &str, port: u16, path: &str) -> String {
+    match port {
+        HTTPS_PORT => format!("https://{host}{path}"),
+        port => format!("https://{host}:{port}{path}"),
+    }
+}
+
 /// Sends notices.
 pub struct Notifier {
     mail: Arc<MailStore>,
     acceptor: Acceptor,
     hostname: Current<String>,
-    https_port: Current<u16>,
     quota_checks: Arc<QuotaChecks>,
     /// Limits the reports of quota levels. Each customer is counted under its administrator.
     quota_reports: estafette_node::admission::RateLimit,
@@ -89,11 +95,11 @@ impl Notifier {
         hostname: &str,
         https_port: Option<u16>,
     ) -> Arc<Notifier> {
+        acceptor.set_https_port(https_port);
         Arc::new(Notifier {
             acceptor: acceptor.with_hostname(hostname).with_filter(filter),
             mail: Arc::clone(mail),
             hostname: Current::new(hostname.to_owned()),
-            https_port: Current::new(https_port.unwrap_or(HTTPS_PORT)),
             quota_checks,
             quota_reports: quota_events::rate_limit(),
         })
@@ -103,7 +109,7 @@ impl Notifier {
     pub fn reload(&self, hostname: &str, https_port: Option<u16>) {
         self.acceptor.set_hostname(hostname);
         self.hostname.set(hostname.to_owned());
-        self.https_port.set(https_port.unwrap_or(HTTPS_PORT));
+        self.acceptor.set_https_port(https_port);
     }
 
     /// Starts the jobs that send quota warnings and digests, and that announce changes to credentials and
@@ -132,10 +138,7 @@ impl Notifier {
             Some(self.mail.directory().read().working_host(domain, HostService::Webmail)?.name.to_ascii())
         });
         let host = own.unwrap_or_else(|| self.hostname.value());
-        match self.https_port.value() {
-            HTTPS_PORT => format!("https://{host}{path}"),
-            port => format!("https://{host}:{port}{path}"),
-        }
+        https_url(&host, self.acceptor.https_port().unwrap_or(HTTPS_PORT), path)
     }
 
     /// Delivers a notice that has only the server's own text, or queues it durably.

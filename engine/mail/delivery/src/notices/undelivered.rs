@@ -1,6 +1,6 @@
-//! Tells the owner of a mailbox that a message has waited for it in vain.
+//! Tells the owner of a mailbox that a message has waited for it in vain, or that it is being flooded.
 //!
-//! The notice is stored directly, because the mailbox accepts no mail. It takes space beyond the quota,
+//! Such a notice is stored directly, because the mailbox may accept no mail. It takes space beyond the quota,
 //! so the account's shard allows one in 24 hours. The message log lists every message.
 
 use super::{Notice, ServiceSender, language, text};
@@ -11,8 +11,9 @@ use estafette_queue::{Entry, EntryId, FileTarget};
 use estafette_raft::NewBlob;
 use estafette_types::AccountId;
 
-/// The name under which the shard limits the notices, as it does the replies of a responder.
+/// The names under which the shard limits the notices, as it does the replies of a responder.
 const RESPONDER: [u8; 16] = *b"undelivered mail";
+const FLOOD_RESPONDER: [u8; 16] = *b"flood of senders";
 const LIMITS: AutoReplyLimits =
     AutoReplyLimits { per_day: 1, interval_ms: 24 * 3600 * 1000, remembered: 100 };
 
@@ -47,6 +48,24 @@ impl Acceptor {
             topic: [0; 16],
             template: "undelivered",
             values,
+            quota: Some(estafette_mailstore::EXEMPT_FROM_LIMITS),
+        };
+        self.store_daily(at, notice).await
+    }
+
+    /// Tells the owner of a mailbox that the mail of first-time senders goes to Junk for now. `message` is the
+    /// delivery ID of one such message. An account is told once in 24 hours.
+    ///
+    /// # Errors
+    /// Fails if the account's shard is unavailable.
+    #[crate::boxed]
+    pub async fn report_flood(&self, at: AccountRef, message: [u8; 16]) -> Result<(), Error> {
+        let notice = Daily {
+            id: EntryId(message).derived("flood", &[]),
+            kind: FLOOD_RESPONDER,
+            topic: [0; 16],
+            template: "flood",
+            values: Vec::new(),
             quota: Some(estafette_mailstore::EXEMPT_FROM_LIMITS),
         };
         self.store_daily(at, notice).await

@@ -15,6 +15,7 @@ use crate::scheduler::Place;
 use crate::shaping::{Claim, Flow, Scope, SiteKey};
 use crate::{Error, Route, Source, TlsRequirement, Transcript, Undeliverable};
 use estafette_delivery::forwarding::mark_forward;
+use estafette_delivery::lists::ListFields;
 use estafette_delivery::{forwarding_headers, relay_header};
 use estafette_queue::{EntryId, LastReply, Recipient, State};
 use estafette_smtp::client::Outcome;
@@ -286,14 +287,16 @@ impl Job<'_> {
         if !gate.has_lease() {
             return Err(Error::LeaseLost(self.key));
         }
-        let (message, reader) = MessageReader::open(body, envelope(self.order, indexes))?;
+        let (message, mut reader) = MessageReader::open(body, envelope(self.order, indexes))?;
         let recipient_index = indexes.first().copied().unwrap_or(0);
         let keyring = context.settings.keyring.as_deref();
         let keeps_sender = self.to_old_server;
         let client_name = connection.client_name();
-        let origin = Origin { entry, recipient_index, keyring, keeps_sender, client_name };
-        let prepared =
-            prepare(message, &reader, connection.extensions(), (&context.converting, claimant), origin).await;
+        let list_fields = self.list_fields(recipient_index);
+        let list_fields = list_fields.as_ref();
+        let origin = Origin { entry, recipient_index, keyring, list_fields, keeps_sender, client_name };
+        let converting = (&context.converting, claimant);
+        let prepared = prepare(message, &mut reader, connection.extensions(), converting, origin).await;
         let Prepared { mut message, memory: _memory } = match prepared {
             Ok(prepared) => prepared,
             Err(reply) => {
@@ -318,6 +321,12 @@ impl Job<'_> {
         }
         let sent = connection.send((message, reader), gate, transcript).await;
         if sent.lost { Err(Error::LeaseLost(self.key)) } else { Ok(sent) }
+    }
+
+    /// Returns the header fields for the recipient at `index`, if it is a member of a mailing list.
+    fn list_fields(&self, index: u32) -> Option<ListFields> {
+        let group = self.order.entry.control.forwarders.get(&index)?.list.filter(|_| !self.to_old_server)?;
+        self.context.acceptor.list_fields(group, &self.order.recipient(index)?.address)
     }
 
     /// Returns the outcomes of a transaction.
@@ -369,7 +378,8 @@ impl Job<'_> {
                 if state != State::Pending && !recipient.forwarded {
                     observer.concluded(account, &reply.server, state.is_delivered());
                 }
-                if state.is_delivered() {
+                // The sender must not learn where somebody's alias leads from its history of senders.
+                if state.is_delivered() && !recipient.forwarded {
                     observer.sent(account, &recipient.address);
                 } else if state == State::Failed && !recipient.forwarded {
                     // The stale addresses of somebody's alias must not get its senders held.

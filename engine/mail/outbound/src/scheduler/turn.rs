@@ -69,9 +69,11 @@ fn choose(
     if is_local && claimed.contains(&DSNS) {
         return Choice { has_more: true, ..choice };
     }
-    // A copy for an old server names its recipient in a header, and so needs a transaction of its own.
     let origin = |index: u32| {
-        (entry.written_to(index), entry.control.forwarders.get(&index), entry.relayed(index).map(|_| index))
+        let hops = entry.control.forwarders.get(&index);
+        // A copy for an old server or for a member of a list has header fields for its one recipient.
+        let is_personal = entry.relayed(index).is_some() || hops.is_some_and(|hops| hops.list.is_some());
+        (entry.written_to(index), hops, is_personal.then_some(index))
     };
     let fits = |indexes: &[u32], index| {
         let is_alike = indexes.first().is_none_or(|first| origin(*first) == origin(index));

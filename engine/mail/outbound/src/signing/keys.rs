@@ -95,12 +95,18 @@ impl Keyring {
         Ok(())
     }
 
-    /// Returns one `DKIM-Signature` field for each active key of a domain or domain alias.
+    /// Returns one `DKIM-Signature` field for each active key of a domain or domain alias. The work counts
+    /// in the share of `claimant`.
     ///
     /// # Errors
     /// As [`Keyring::keys`], and [`Error::Key`] if a stored key cannot sign.
     #[crate::boxed]
-    pub async fn sign(&self, name: &Domain, digest: Digest) -> Result<String, Error> {
+    pub async fn sign(
+        &self,
+        name: &Domain,
+        digest: Arc<Digest>,
+        claimant: Claimant,
+    ) -> Result<String, Error> {
         let mut active = Vec::new();
         for key in self.keys(name).await?.into_iter().filter(|key| key.state == DkimState::Active) {
             let parse = || {
@@ -121,7 +127,7 @@ impl Keyring {
             }
             Ok(fields)
         };
-        blocking(&self.signing, self.claimant(name), sign).await
+        blocking(&self.signing, claimant, sign).await
     }
 
     fn claimant(&self, name: &Domain) -> Claimant {

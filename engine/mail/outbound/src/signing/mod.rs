@@ -23,7 +23,7 @@ use estafette_dkim::PrivateKey;
 use estafette_egress::Resolver;
 use estafette_node::Peers;
 use estafette_node::admission::{Pool, Shares};
-use estafette_types::{Current, TimeSpan, settings};
+use estafette_types::{Current, Domain, TimeSpan, settings};
 use quick_cache::sync::Cache;
 use std::sync::{Arc, Weak};
 use tokio::sync::{Mutex, Notify};
@@ -39,10 +39,19 @@ settings! {
         /// Whether outgoing mail is signed. Turn this off only if a relay host signs it.
         #[scope(Cluster)]
         pub sign: bool = true,
+        /// A hosted domain of the provider that signs all outgoing mail as well, with a `Feedback-ID`. One
+        /// registration with a feedback loop then covers all customers. Empty means none.
+        #[scope(Cluster), must_be("a domain name, or empty", is_domain_or_empty)]
+        pub provider_domain: String = String::new(),
         /// The interval at which the DNS is searched for the records of pending keys.
         #[scope(Cluster), at_least(TimeSpan::seconds(1))]
         pub check_interval: TimeSpan = TimeSpan::minutes(10),
     }
+}
+
+fn is_domain_or_empty(text: &impl AsRef<str>) -> bool {
+    let text = text.as_ref();
+    text.is_empty() || Domain::parse(text).is_ok_and(|name| !name.is_literal())
 }
 
 /// The reason why a key or a secret is not available.
@@ -114,6 +123,20 @@ impl Keyring {
     /// Whether outgoing mail is to be signed.
     pub fn signs(&self) -> bool {
         self.settings.get().sign
+    }
+
+    /// The name in `dkim.provider_domain`, whether or not it can sign.
+    pub fn configured_provider_domain(&self) -> Option<Domain> {
+        Domain::parse(&self.settings.get().provider_domain).ok()
+    }
+
+    /// The domain that signs for the provider. Returns `None` unless signing is on, and the setting has the
+    /// name of a proven domain. The caller must not hold the lock of the directory.
+    pub fn provider_domain(&self) -> Option<Domain> {
+        let name = self.configured_provider_domain().filter(|_| self.signs())?;
+        let directory = self.directory().read();
+        let domain = directory.domain_named(&name)?;
+        (domain.name == name && !directory.is_unproven(domain)).then_some(name)
     }
 
     /// Applies new settings. `is_delegated` says that new keys get the [`delegated_selectors`].

@@ -44,7 +44,7 @@ impl<'a> SignedInput<'a> {
     }
 
     /// Returns the message and its author, which is empty if there is none.
-    fn parse(self) -> Option<(AuthenticatedMessage<'a>, Cow<'a, str>)> {
+    pub(super) fn parse(self) -> Option<(AuthenticatedMessage<'a>, Cow<'a, str>)> {
         let message = match self {
             SignedInput::Unsigned(author) => return Some((AuthenticatedMessage::default(), author.into())),
             SignedInput::Whole(bytes) | SignedInput::Header(bytes) => AuthenticatedMessage::parse(bytes)?,
@@ -130,6 +130,9 @@ fn arc_verdict(input: SignedInput<'_>, output: &ArcOutput<'_>) -> ArcOutput<'sta
 impl Network {
     /// Verifies SPF, DKIM, ARC and DMARC. A method that times out gets [`AuthResult::Unknown`].
     pub async fn authenticate(&self, query: Query<'_>) -> Answer<Authentication> {
+        if query.is_exempt {
+            return Box::pin(self.verify_signatures(query)).await;
+        }
         let began = Instant::now();
         let found = match query.message.parse() {
             Some((message, author)) => self.by_all(query, message, &author, began).await,
@@ -143,7 +146,7 @@ impl Network {
         Answer::Got(found)
     }
 
-    async fn by_all(
+    pub(super) async fn by_all(
         &self,
         query: Query<'_>,
         mut message: AuthenticatedMessage<'_>,
@@ -156,8 +159,14 @@ impl Network {
         bound_signatures(&mut message);
         let copies = self.copies_by_signature(&message).await;
         let signed = if copies.is_empty() { std::slice::from_ref(&message) } else { &copies };
+        let spf = async {
+            match query.is_exempt {
+                true => SpfOutput::new(String::new()).with_result(SpfResult::None),
+                false => self.spf_of(client, hello, sender, until).await,
+            }
+        };
         let (spf, verified, arc) = join3(
-            self.spf_of(client, hello, sender, until),
+            spf,
             join_all(signed.iter().map(|signed| self.dkim_of(query.message, signed, until))),
             self.arc_of(&message, until),
         )
@@ -167,8 +176,10 @@ impl Network {
         let author_domain = author.rsplit('@').next().unwrap_or_default();
         let (dmarc, policy_domain) =
             self.dmarc_of(author_domain, (&domain, &spf), &dkim, began + self.settings.within).await;
-        let mut results =
-            self.results_of(query, &spf).with_dkim_results(&dkim, author).with_dmarc_result(&dmarc);
+        let mut results = self.results_of(query, &spf).with_dkim_results(&dkim, author);
+        if !query.is_exempt || dmarc.result() == DmarcResult::Pass {
+            results = results.with_dmarc_result(&dmarc);
+        }
         let verdict = arc_verdict(query.message, &arc);
         if !arc.chain().is_empty() || message.has_arc_errors() {
             results.set_arc_result(&verdict, client);
@@ -194,6 +205,9 @@ impl Network {
 
     fn results_of(&self, query: Query<'_>, spf: &SpfOutput) -> AuthenticationResults<'_> {
         let own = self.settings.hostname.as_str();
+        if query.is_exempt {
+            return AuthenticationResults::new(own);
+        }
         // The bare result is reported for `smtp.mailfrom`, even if the null sender had HELO checked.
         let result = SpfOutput::new(String::new()).with_result(spf.result());
         let identity = SpfParameters::mail_from(query.client, query.hello, own, query.sender);

@@ -1,18 +1,23 @@
-//! DNS blocklist queries (RFC 5782) for client addresses (DNSBL) and linked domains (URIBL).
+//! DNS blocklist queries (RFC 5782) for client addresses (DNSBL) and domains (URIBL).
 //!
 //! Invariant: each query times out alone, so that a dead list does not hide the listings of others.
 
 use super::Network;
 use super::cache::ResultCache;
 use super::weights::{Blocklist, Weight};
+use crate::candidates::{Candidate, Role};
 use crate::evidence::{ListResponse, Listing, Listings};
 use futures_util::future::join_all;
 use hickory_resolver::proto::rr::{RData, RecordType};
+use quick_cache::sync::Cache;
 use std::net::IpAddr;
 use tokio::time::{Instant, timeout};
 
-/// The most linked domains that are looked up per message.
-pub const LINKS_MAX: usize = 10;
+/// The most listed domains that are remembered.
+const LISTED_MAX: usize = 20_000;
+/// The weight from which a listed domain is remembered. A spammer could pad a message with domains of a
+/// lower weight at little cost.
+const REMEMBERED_WEIGHT_MIN: f64 = 4.0;
 /// The most return codes that are read from one response.
 const CODES_MAX: usize = 8;
 
@@ -30,25 +35,77 @@ impl Blocklists {
     }
 }
 
+/// The domains that were listed when this node last looked them up. They decide only what is looked up
+/// first, so they need not expire.
+pub(super) struct ListedDomains(Cache<Box<str>, ()>);
+
+impl Default for ListedDomains {
+    fn default() -> ListedDomains {
+        ListedDomains(Cache::new(LISTED_MAX))
+    }
+}
+
+impl ListedDomains {
+    /// Notes the responses of all lists about a domain.
+    fn note(&self, domain: &str, items: &[Listing]) {
+        let is_serious = |item: &Listing| match item.response {
+            ListResponse::Listed(_, weight) => weight >= REMEMBERED_WEIGHT_MIN,
+            ListResponse::Refused(_) | ListResponse::Silent => false,
+        };
+        if items.iter().any(is_serious) {
+            self.0.insert(domain.into(), ());
+        } else if items.iter().all(|item| item.response != ListResponse::Silent) {
+            self.0.remove(domain);
+        }
+    }
+}
+
 impl Network {
     pub(super) async fn look_at_client(&self, client: IpAddr) -> Listings {
-        let name = is_public(client).then(|| client.to_string());
-        self.ask_all(&self.dnsbl, name.as_slice()).await
-    }
-
-    /// Performs only the URIBL lookups, for the first [`LINKS_MAX`] of the linked domains.
-    pub async fn look_at_links(&self, links: &[String]) -> Listings {
-        self.ask_all(&self.uribl, links.get(..LINKS_MAX).unwrap_or(links)).await
-    }
-
-    async fn ask_all(&self, of: &Blocklists, names: &[String]) -> Listings {
-        if of.lists.is_empty() || names.is_empty() {
+        if self.dnsbl.lists.is_empty() || !is_public(client) {
             return Listings::default();
         }
         let began = Instant::now();
-        let items = join_all(names.iter().map(|name| self.ask(of, name))).await.concat();
-        (self.settings.waited)(of.stage, began.elapsed());
-        Listings { lists: of.lists.len(), names: names.len(), is_vote: self.settings.is_vote, items }
+        let items = self.ask(&self.dnsbl, &client.to_string()).await;
+        (self.settings.waited)(self.dnsbl.stage, began.elapsed());
+        self.listings(&self.dnsbl, 1, items)
+    }
+
+    /// Performs only the URIBL lookups.
+    pub async fn look_at_domains(&self, domains: &[Candidate]) -> Listings {
+        if self.uribl.lists.is_empty() || domains.is_empty() {
+            return Listings::default();
+        }
+        let began = Instant::now();
+        let answers = join_all(domains.iter().map(|domain| self.ask(&self.uribl, &domain.name))).await;
+        (self.settings.waited)(self.uribl.stage, began.elapsed());
+        let mut items = Vec::new();
+        for (domain, found) in domains.iter().zip(answers) {
+            self.listed.note(&domain.name, &found);
+            items.extend(found.into_iter().map(|item| Listing { role: domain.role, ..item }));
+        }
+        self.listings(&self.uribl, domains.len(), items)
+    }
+
+    /// Returns what [`Network::look_at_domains`] returns if no list responds.
+    pub(super) fn unanswered(&self, domains: &[Candidate]) -> Listings {
+        let mut items = Vec::new();
+        for Candidate { name, role } in domains {
+            for list in &self.uribl.lists {
+                let list = list.name.clone();
+                items.push(Listing { name: name.clone(), role: *role, list, response: ListResponse::Silent });
+            }
+        }
+        self.listings(&self.uribl, domains.len(), items)
+    }
+
+    /// Returns whether a URIBL listed a domain when this node last looked it up.
+    pub fn was_listed(&self, domain: &str) -> bool {
+        self.listed.0.get(domain).is_some()
+    }
+
+    fn listings(&self, of: &Blocklists, names: usize, items: Vec<Listing>) -> Listings {
+        Listings { lists: of.lists.len(), names, is_vote: self.settings.is_vote, items }
     }
 
     /// Queries all blocklists for a name, unless the result is cached.
@@ -62,7 +119,8 @@ impl Network {
         let is_lasting = responses.iter().any(|codes| !codes.contains(&ListResponse::Silent));
         let mut items = Vec::new();
         for (list, responses) in of.lists.iter().zip(responses) {
-            let item = |response| Listing { name: name.to_owned(), list: list.name.clone(), response };
+            let role = Role::default();
+            let item = |response| Listing { name: name.to_owned(), role, list: list.name.clone(), response };
             items.extend(responses.into_iter().map(item));
         }
         if is_lasting {
@@ -98,7 +156,7 @@ pub fn is_domain(name: &str) -> bool {
 }
 
 /// Returns whether an address is globally routable. Other addresses are not looked up.
-fn is_public(address: IpAddr) -> bool {
+pub(crate) fn is_public(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(four) => {
             let [first, second, ..] = four.octets();

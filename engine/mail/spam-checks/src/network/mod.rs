@@ -11,17 +11,20 @@ mod authentication;
 mod author;
 mod cache;
 mod evaluation;
+mod exempt;
 mod lists;
 mod records;
 mod weights;
 
 pub use auth_results::has_authserv_id;
 pub(crate) use author::to_a_labels;
-pub use lists::{LINKS_MAX, is_domain};
+pub use lists::is_domain;
+pub(crate) use lists::is_public;
 pub use records::{select_dmarc, select_spf};
 pub(crate) use weights::{DNSBL_WEIGHT, URIBL_WEIGHT};
 pub use weights::{Weight, is_zone};
 
+use crate::candidates::Candidate;
 use crate::evidence::{Answer, Lookups};
 use crate::signed::HashedMessage;
 use cache::ResultCache;
@@ -83,14 +86,16 @@ pub struct NetworkError(#[from] NetError);
 pub struct Query<'a> {
     /// The client's IP address.
     pub client: IpAddr,
+    /// Whether the client and its envelope are not checked, so that only signatures and `domains` are.
+    pub is_exempt: bool,
     /// The argument of HELO or EHLO.
     pub hello: &'a str,
     /// The envelope sender, or an empty string for the null sender.
     pub sender: &'a str,
     /// The message, as far as authentication needs it.
     pub message: SignedInput<'a>,
-    /// The registrable domains of the message's links.
-    pub links: &'a [String],
+    /// The domains that are looked up in the URIBLs.
+    pub domains: &'a [Candidate],
 }
 
 /// The form in which a message is passed to DKIM, ARC and DMARC verification.
@@ -120,6 +125,8 @@ pub struct Network {
     uribl: Blocklists,
     /// Whether a domain can receive mail.
     mail_domains: ResultCache<bool>,
+    listed: lists::ListedDomains,
+    outage: exempt::Outage,
 }
 
 impl fmt::Debug for Network {
@@ -153,6 +160,8 @@ impl Network {
             without_dmarc: ResultCache::default(),
             names: ResultCache::default(),
             mail_domains: ResultCache::default(),
+            listed: lists::ListedDomains::default(),
+            outage: exempt::Outage::default(),
         })
     }
 
@@ -162,12 +171,15 @@ impl Network {
 
     /// Performs all DNS lookups for a message.
     pub async fn look(&self, query: Query<'_>) -> Lookups {
+        if query.is_exempt {
+            return Box::pin(self.look_at_content(query)).await;
+        }
         let until = Instant::now() + self.settings.within;
         let (authentication, names, dnsbl, uribl, accepts_mail) = join5(
             self.authenticate(query),
             self.within(until, "rdns", self.names(query.client)),
             self.look_at_client(query.client),
-            self.look_at_links(query.links),
+            self.look_at_domains(query.domains),
             self.within(until, "sender_mx", self.accepts_mail(query.sender)),
         )
         .await;

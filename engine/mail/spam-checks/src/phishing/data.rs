@@ -137,6 +137,11 @@ impl Phishing {
         })
     }
 
+    /// Returns whether anyone can get an address in exactly this domain.
+    pub fn is_shared_domain(&self, domain: &str) -> bool {
+        self.hosts.is_freemail(domain)
+    }
+
     pub(super) fn score(&self, check: Check) -> f64 {
         self.scores.get(check as usize).copied().unwrap_or_default()
     }

@@ -1,6 +1,7 @@
 //! The lists of shorteners, redirectors, free hosts, free mail providers and the like.
 
 use super::PhishingError;
+use estafette_message::registrable_domain;
 use foldhash::fast::FixedState;
 use serde::Deserialize;
 use std::collections::{BTreeMap, HashMap};
@@ -53,6 +54,7 @@ impl Hosts {
                 let (domain, path) = entry.split_at(entry.find('/').unwrap_or(entry.len()));
                 check_domain(domain)?;
                 hosts.0.entry(domain.to_owned()).or_default().push((*kind, path.to_owned()));
+                hosts.0.entry(registrable_domain(domain).to_owned()).or_default();
             }
         }
         Ok(hosts)
@@ -65,6 +67,11 @@ impl Hosts {
             let found = entries.find(|(kind, prefix)| kind.is_about_links() && path.starts_with(prefix));
             found.map(|(kind, _)| *kind)
         })
+    }
+
+    /// Returns whether any list has a host in this registrable domain.
+    pub(super) fn has_site(&self, site: &str) -> bool {
+        self.0.contains_key(site)
     }
 
     /// Returns whether a domain, or one of its parents, is in a list.

@@ -12,6 +12,7 @@ mod data;
 mod dictionary;
 mod files;
 mod hosts;
+mod known;
 mod links;
 mod names;
 mod pdf;

@@ -11,6 +11,7 @@ mod hash_busters;
 mod image;
 mod perceptual_hash;
 mod quotes;
+mod text_hash;
 mod token;
 mod words;
 
@@ -18,6 +19,7 @@ pub use campaigns::{Campaigns, Found, MatchKind};
 pub use frequencies::Frequencies;
 pub(crate) use image::has_unscanned_image;
 pub use image::{ImageHash, main_image};
+pub use text_hash::{Likeness, TextHash};
 
 use crate::runs::chosen;
 use estafette_message::{Attachment, HtmlAttachment, Link, Message};
@@ -145,7 +147,7 @@ pub struct Checksums {
 
 /// A sample of a message's features.
 #[rustfmt::skip]
-#[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Sketch {
     /// The smallest feature hashes, in ascending order.
     #[n(0)] pub features: Vec<u32>,
@@ -355,6 +357,13 @@ impl Sketch {
     /// match as a whole.
     pub fn similarity(&self, other: &Sketch, frequencies: &Frequencies) -> f32 {
         self.similarity_by(other, |feature| frequencies.weight(*feature))
+    }
+
+    /// Returns whether two messages have the same text, apart from personalization. All features weigh the
+    /// same, so that every node gets the same result.
+    pub fn resembles(&self, other: &Sketch) -> bool {
+        (self.features == other.features && self.picture == other.picture)
+            || self.similarity_by(other, |_| 1.0) >= SIMILARITY_MIN
     }
 
     /// Returns whether sketches with at most `common_max` shared features can reach

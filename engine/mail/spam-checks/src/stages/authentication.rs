@@ -1,5 +1,5 @@
 //! The `spf_dkim` and `dmarc` stages. A DMARC failure under `p=quarantine` or `p=reject` decides
-//! the verdict alone, because a forger can earn negative scores with a domain of their own. A DMARC
+//! the verdict alone, because no history of a forger may outweigh it. A DMARC
 //! pass reported by a trusted ARC sealer cancels the failure.
 
 use super::{Needs, Stage, failed, score};
@@ -28,7 +28,8 @@ fn of_sender(found: &Authentication) -> Option<(Effect, Phrase)> {
         found.spf == AuthResult::Fail && found.dmarc != AuthResult::Pass && !found.is_of_sender();
     if let Some(authenticated) = found.domain().filter(|_| !is_foreign_signature) {
         let method = if found.dkim == AuthResult::Pass { "DKIM" } else { "SPF" };
-        return score(-0.5, phrase!("passed", method = method, domain = authenticated));
+        // A pass says who the sender is, and nearly all spam has one. Only a history lowers the score.
+        return score(0.0, phrase!("passed", method = method, domain = authenticated));
     }
     match (found.spf, found.dkim) {
         (AuthResult::Fail, _) => score(3.0, phrase!("spf-fail", domain = domain)),

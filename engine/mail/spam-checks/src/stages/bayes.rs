@@ -1,16 +1,20 @@
 //! The `bayes` stage. Its raw score is ten times the spam probability, and is scaled for each
 //! recipient by [`crate::verdict::score_of`]. A provisional prediction yields a small score instead.
 //!
-//! Invariant: the stage alone never makes spam of mail whose author is in good standing.
+//! Invariant: the stage alone never makes spam of mail whose author is in good standing, which
+//! the history of the site or of the recipient must show.
 
-use super::{Needs, Stage};
+use super::{Needs, Stage, is_in_good_standing};
 use crate::bayes::{Abstention, Prediction};
-use crate::evidence::Evidence;
 use crate::verdict::{BAYES, Effect, Rounded};
 use estafette_model::{Phrase, phrase};
 
 /// The largest score of a provisional prediction, in either direction.
 const PROVISIONAL_MAX: f64 = 3.0;
+/// The uncalibrated probability from which an abstention counts against a sender without a history, and
+/// the largest score that it then gives.
+const SUSPECT_PROBABILITY: f64 = 0.9;
+const SUSPECT_MAX: f64 = 3.5;
 /// The largest score against an author in good standing.
 const GOOD_STANDING_MAX: f64 = 5.0;
 
@@ -22,20 +26,25 @@ pub(super) static STAGE: Stage = Stage {
     run: |evidence| Some(describe(evidence.history.bayes.as_ref()?, is_in_good_standing(evidence))),
 };
 
-/// Returns whether the From domain is authenticated, and draws no more complaints than any sender does.
-pub fn is_in_good_standing(evidence: &Evidence<'_>) -> bool {
-    let authentication = evidence.lookups.authentication.got();
-    let author = evidence.message.authors().first();
-    authentication.zip(author).is_some_and(|(found, author)| found.is_of_author(author))
-        && evidence.history.reputation.is_none_or(|reputation| reputation.has_few_complaints())
+/// The classifier abstains where ham of a kind that it has not seen could get the same prediction. Only a
+/// sender with a history gets the whole benefit of that doubt.
+fn abstain(prediction: &Prediction, abstention: Abstention, is_in_good_standing: bool) -> (Effect, Phrase) {
+    let suspicion = (prediction.probability - SUSPECT_PROBABILITY) / (1.0 - SUSPECT_PROBABILITY);
+    let most = prediction.provisional.map_or(SUSPECT_MAX, |weight| PROVISIONAL_MAX * weight);
+    let score = (suspicion * most * 10.0).round() / 10.0;
+    match (abstention, score > 0.0 && !is_in_good_standing) {
+        (Abstention::Unfamiliar, false) => (Effect::Nothing, phrase!("bayes-unfamiliar")),
+        (Abstention::Unsure, false) => (Effect::Nothing, phrase!("bayes-unsure")),
+        (Abstention::Unfamiliar, true) => (Effect::Provisional(score), phrase!("bayes-unfamiliar-suspect")),
+        (Abstention::Unsure, true) => (Effect::Provisional(score), phrase!("bayes-unsure-suspect")),
+    }
 }
 
 /// Converts a prediction to a raw score and a description.
 pub(super) fn describe(prediction: &Prediction, is_in_good_standing: bool) -> (Effect, Phrase) {
     let probability = match prediction.calibrated() {
         Ok(probability) => probability,
-        Err(Abstention::Unfamiliar) => return (Effect::Nothing, phrase!("bayes-unfamiliar")),
-        Err(Abstention::Unsure) => return (Effect::Nothing, phrase!("bayes-unsure")),
+        Err(abstention) => return abstain(prediction, abstention, is_in_good_standing),
     };
     let percent = (probability * 100.0).floor();
     let part = if prediction.is_by_text { phrase!("bayes-text") } else { phrase!("bayes-headers") };

@@ -1,9 +1,11 @@
-//! The `dnsbl` and `uribl` stages: DNS blocklists list the client's IP address, or a linked domain.
+//! The `dnsbl` and `uribl` stages: DNS blocklists list the client's IP address, or a domain that
+//! the message names or comes from.
 //!
-//! Invariants: a list counts once, with the highest weight among its return codes and the links. The
+//! Invariants: a list counts once, with the highest weight among its return codes and the domains. The
 //! description names every listing, even one that adds nothing, and every list that gave no answer.
 
 use super::{Needs, Stage};
+use crate::candidates::Role;
 use crate::evidence::{ListResponse, Listing, Listings};
 use crate::explain::printable;
 use crate::network::{DNSBL_WEIGHT, URIBL_WEIGHT};
@@ -24,14 +26,20 @@ pub(super) static DNSBL: Stage = Stage {
 
 pub(super) static URIBL: Stage = Stage {
     name: "uribl",
-    description: "looks up the domains of links in DNS blocklists",
+    description: "looks up the domains of links and senders in DNS blocklists",
     needs: Needs::Dns,
     is_default_on: true,
-    run: |evidence| {
-        let describe = |one: &Listing| phrase!("link-listed", name = printable(&one.name), list = &one.list);
-        run(&evidence.lookups.uribl, URIBL_WEIGHT, describe)
-    },
+    run: |evidence| run(&evidence.lookups.uribl, URIBL_WEIGHT, describe_domain),
 };
+
+fn describe_domain(one: &Listing) -> Phrase {
+    let name = printable(&one.name);
+    match one.role {
+        Role::Link => phrase!("link-listed", name = name, list = &one.list),
+        Role::Sender => phrase!("sender-listed", name = name, list = &one.list),
+        Role::Mention => phrase!("mention-listed", name = name, list = &one.list),
+    }
+}
 
 fn run(found: &Listings, majority_score: f64, describe: fn(&Listing) -> Phrase) -> Option<(Effect, Phrase)> {
     if found.items.is_empty() {
@@ -41,7 +49,7 @@ fn run(found: &Listings, majority_score: f64, describe: fn(&Listing) -> Phrase) 
     let mut problems = BTreeMap::new();
     for one in &found.items {
         match one.response {
-            ListResponse::Listed(code, weight) => listed.push((one, code, weight)),
+            ListResponse::Listed(code, weight) => listed.push((one, code, weight * one.role.share())),
             ListResponse::Refused(code) => {
                 problems.insert(
                     &one.list,
@@ -81,7 +89,10 @@ fn run(found: &Listings, majority_score: f64, describe: fn(&Listing) -> Phrase) 
                 count = count.to_string(),
                 total = found.lists.to_string()
             ));
-            Effect::Score(if count * 2 >= found.lists { majority_score } else { 0.0 })
+            let has_majority = |name| votes.get(name).is_some_and(|lists| lists.len() * 2 >= found.lists);
+            let shares =
+                listed.iter().filter(|(one, ..)| has_majority(&one.name)).map(|(one, ..)| one.role.share());
+            Effect::Score(majority_score * shares.fold(0.0, f64::max))
         }
         Some(_) => Effect::Score((sum * 100.0).round() / 100.0),
     };

@@ -5,9 +5,10 @@
 //! well: about the campaign, about the sender, or from another stage (see [`composites`]).
 
 use super::{BULK, BULK_STRICT, Needs, Stage, score};
+use crate::attribution::Variant;
 use crate::evidence::{Answer, AuthResult, Bulk, Evidence};
 use crate::explain::printable;
-use crate::state::{DomainHash, Reputation, Trigger};
+use crate::state::{CopySender, DomainHash, Reputation, Stranger, Trigger};
 use crate::verdict::{Effect, StageResult};
 use estafette_model::{Phrase, phrase};
 
@@ -135,7 +136,37 @@ fn sender_of(evidence: &Evidence<'_>) -> Sender {
 /// Returns the authenticated domain if its reputation is good.
 fn reputable_domain(evidence: &Evidence<'_>) -> Option<DomainHash> {
     evidence.history.reputation.filter(|reputation| reputation.is_good())?;
-    evidence.lookups.authentication.got()?.domain().map(DomainHash::of)
+    Some(DomainHash::of(&evidence.history.identity.as_ref()?.site_name()))
+}
+
+/// Returns how the sender counts in the campaign of the message's text, if senders are counted.
+pub fn copy_sender(evidence: &Evidence<'_>) -> Option<CopySender> {
+    let history = evidence.history;
+    let text = history.attribution.as_ref()?;
+    if history.reputation.is_some_and(Reputation::is_good) {
+        let is_author = history.identity.as_ref().is_some_and(|identity| identity.is_author);
+        let is_owner = is_author && (text.names_site || text.leads_to_site);
+        return Some(if is_owner { CopySender::Owner } else { CopySender::Other });
+    }
+    let may_have_history = history.was_authenticated && sender_of(evidence) == Sender::Unknown;
+    // Bounces and auto-replies have the texts of their software.
+    let is_shared_text = evidence.sender.is_empty() || text.is_post_or_invitation;
+    if may_have_history || is_shared_text || text.names_site || history.is_allowed_client {
+        return Some(CopySender::Other);
+    }
+    let person = history.identity.as_ref().filter(|identity| identity.is_shared && identity.is_author);
+    Some(CopySender::Stranger(Stranger {
+        name: DomainHash::of(person.map_or(&text.site, |identity| &identity.author)),
+        is_shared: person.is_some(),
+        variant: text.variant,
+        body: text.body,
+    }))
+}
+
+/// Returns the variant of the text if its sender is a stranger.
+fn variant_of_stranger(evidence: &Evidence<'_>) -> Option<Variant> {
+    let CopySender::Stranger(stranger) = copy_sender(evidence)? else { return None };
+    Some(stranger.variant)
 }
 
 /// Scores a campaign that has reached the bulk threshold.
@@ -154,6 +185,9 @@ fn assess(evidence: &Evidence<'_>, bulk: &Bulk, is_image: bool) -> Assessment {
     }
     if is_allowed {
         return Assessment::new(0.0, phrase!("bulk-exempt"));
+    }
+    if bulk.spam_variant.is_some() && bulk.spam_variant == variant_of_stranger(evidence) {
+        return Assessment::new(SPAM_SCORE, phrase!("bulk-strangers"));
     }
     let assessment = by_origin(evidence, bulk, sender);
     match assessment.effect {
@@ -233,13 +267,14 @@ pub struct Prospect {
 pub fn prospects(evidence: &Evidence<'_>, results: &[StageResult], is_image: bool) -> Vec<Prospect> {
     let count = Bulk::default();
     let blamed = reputable_domain(evidence);
+    let spam_variant = variant_of_stranger(evidence).filter(|_| !is_image);
+    let origin = spam_variant.map_or(Trigger::Origin, Trigger::OriginOrStrangers);
+    let complaints = blamed.map_or(Trigger::Complaints, Trigger::ComplaintsAbout);
     let developments = [
-        (Trigger::Count, count),
-        (Trigger::Origin, Bulk { is_distributed: true, is_spam_campaign: true, ..count }),
-        (
-            blamed.map_or(Trigger::Complaints, Trigger::ComplaintsAbout),
-            Bulk { is_complained_of: true, blamed, ..count },
-        ),
+        Some((Trigger::Count, count)),
+        Some((origin, Bulk { is_distributed: true, is_spam_campaign: true, ..count })),
+        spam_variant.map(|variant| (Trigger::Strangers(variant), Bulk { spam_variant, ..count })),
+        Some((complaints, Bulk { is_complained_of: true, blamed, ..count })),
     ];
     let result =
         |stage: &str, effect| StageResult { stage: stage.to_owned(), effect, description: Phrase::default() };
@@ -252,7 +287,7 @@ pub fn prospects(evidence: &Evidence<'_>, results: &[StageResult], is_image: boo
         }
         Prospect { trigger, results }
     };
-    developments.into_iter().map(prospect).collect()
+    developments.into_iter().flatten().map(prospect).collect()
 }
 
 /// Returns whether a result comes from `bulk`, `bulk_strict` or a composite of `bulk`.

@@ -13,6 +13,8 @@ mod bayes;
 mod blocklists;
 mod bulk;
 mod envelope_sender;
+mod feeds;
+mod forged;
 mod helo;
 mod malformed;
 mod null_sender;
@@ -27,13 +29,18 @@ mod sender_mx;
 mod spamtrap;
 mod truncated;
 
-pub use bayes::is_in_good_standing;
-pub use bulk::{Prospect, is_bulk_result, is_unauthenticated_source, prospects};
+pub use bulk::{Prospect, copy_sender, is_bulk_result, is_unauthenticated_source, prospects};
+pub use feeds::FEED_WEIGHT_MAX;
+pub use forged::{FORGED, is_forgery};
 pub use phishing::{PHISHING, phishing_findings, phishing_result};
+pub use reported_hash::{REPORTED_HASH, apply_own_reports};
+pub use reputation::is_in_good_standing;
 
 use crate::bayes::Prediction;
 use crate::evidence::Evidence;
-use crate::verdict::{DENYLIST, Effect, StageResult};
+use crate::verdict::{
+    AUTO_ALLOWLIST, DENYLIST, Effect, FLOOD, SENDER_DECISION, StageResult, cancel_site_credit,
+};
 use estafette_model::{Phrase, phrase};
 use serde::Serialize;
 use std::sync::LazyLock;
@@ -77,14 +84,16 @@ impl Stage {
 }
 
 /// All stages that run after DATA. If several decide the verdict alone, the first one wins.
-pub static STAGES: [&Stage; 23] = [
+pub static STAGES: [&Stage; 25] = [
     &antivirus::STAGE,
     &antivirus::ATTACHMENT_HASH,
     &spamtrap::STAGE,
     &authentication::STAGE,
     &authentication::DMARC,
+    &forged::STAGE,
     &reputation::STAGE,
     &reported_hash::STAGE,
+    &feeds::STAGE,
     &bulk::STAGE,
     &bulk::STRICT,
     &bayes::STAGE,
@@ -112,13 +121,19 @@ pub const BULK_STRICT: &str = "bulk_strict";
 
 /// The names and summaries of the stages that run at RCPT or per recipient. Policies enable and
 /// disable them like the others, except for the denylist.
-pub const POLICY_STAGES: [(&str, &str); 5] = [
+pub const POLICY_STAGES: [(&str, &str); 8] = [
     ("greylist", "defers the first delivery attempt of an unknown sender"),
     ("allowlist", "accepts mail from allowlisted senders regardless of its score"),
     (DENYLIST, "rejects mail from denylisted senders, or classifies it as spam"),
-    ("auto_allowlist", "lowers the score of authenticated senders that the recipient has written to"),
+    (SENDER_DECISION, "treats an authenticated sender as the recipient did with its last message"),
+    (AUTO_ALLOWLIST, "lowers the score of authenticated senders that the recipient answers or keeps"),
+    (FLOOD, "puts the mail of first-time senders into Junk while a mailbox is flooded"),
+    (BACKSCATTER, "classifies bounces and auto-replies as spam if their message was not sent from here"),
     (CHALLENGE, "invites authenticated senders to release their quarantined message"),
 ];
+
+/// The name of the stage for responses to forged mail. A domain that also sends elsewhere disables it.
+pub const BACKSCATTER: &str = "backscatter";
 
 /// The name by which policies disable quarantine challenges.
 pub const CHALLENGE: &str = "challenge";
@@ -151,6 +166,7 @@ pub fn evaluate_timed(evidence: &Evidence<'_>, mut done: impl FnMut()) -> Vec<St
     let mut results = Vec::with_capacity(STAGES.len() / 2);
     results.extend(STAGES.iter().map(|stage| stage.result(evidence)).inspect(|_| done()).flatten());
     add_composites(&mut results);
+    cancel_site_credit(&mut results);
     results
 }
 
@@ -163,12 +179,15 @@ fn add_composites(results: &mut Vec<StageResult>) {
 
 /// The stages that depend on the whole message or on its signatures. They are repeated after a
 /// prefix scan.
-const WHOLE_MESSAGE_STAGES: [&Stage; 11] = [
+const WHOLE_MESSAGE_STAGES: [&Stage; 14] = [
     &antivirus::STAGE,
     &antivirus::ATTACHMENT_HASH,
     &authentication::STAGE,
     &authentication::DMARC,
+    &forged::STAGE,
     &reputation::STAGE,
+    &reported_hash::STAGE,
+    &feeds::STAGE,
     &bulk::STAGE,
     &bulk::STRICT,
     &bayes::STAGE,
@@ -184,6 +203,7 @@ pub fn reevaluate(evidence: &Evidence<'_>, results: &mut Vec<StageResult>) {
     results.extend(WHOLE_MESSAGE_STAGES.iter().filter_map(|stage| stage.result(evidence)));
     results.sort_by_key(|result| STAGES.iter().position(|stage| stage.name == result.stage));
     add_composites(results);
+    cancel_site_credit(results);
 }
 
 /// Returns the `envelope_sender` result for the recipient whose own address was spoofed as the
@@ -213,6 +233,7 @@ mod tests {
     use super::*;
     use crate::Message;
     use crate::evidence::{Answer, AuthResult, Authentication, Bulk, DmarcPolicy, History, Lookups};
+    use crate::identity::Identity;
     use crate::state::Reputation;
 
     fn evaluate_with(dkim: AuthResult, results: &mut Vec<StageResult>) {
@@ -235,6 +256,7 @@ mod tests {
             is_established: true,
             ..Reputation::default()
         });
+        let identity = reputation.map(|_| Identity::new("a@a.example", "a.example", |_| false));
         reevaluate(
             &Evidence {
                 client: std::net::IpAddr::from([192, 0, 2, 1]),
@@ -245,7 +267,7 @@ mod tests {
                 hits: &[],
                 phishing: &[],
                 lookups: &Lookups { authentication: Answer::Got(authentication), ..Lookups::default() },
-                history: &History { bulk, reputation, ..History::default() },
+                history: &History { bulk, identity, reputation, ..History::default() },
                 sealers: &[],
             },
             results,
@@ -262,7 +284,7 @@ mod tests {
         assert_eq!(score(&results, BULK), Some(Effect::Failed));
         evaluate_with(AuthResult::Pass, &mut results);
         assert_eq!(score(&results, BULK), Some(Effect::Score(0.5)));
-        assert_eq!(score(&results, "reputation"), Some(Effect::Score(-1.5)));
+        assert_eq!(score(&results, "reputation"), Some(Effect::Score(-2.0)));
         let places = results.iter().map(|result| STAGES.iter().position(|s| s.name == result.stage));
         assert!(places.is_sorted());
         let before = results.clone();

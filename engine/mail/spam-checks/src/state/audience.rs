@@ -23,6 +23,17 @@ pub enum Audience {
     Customer(u64),
 }
 
+impl Audience {
+    /// Returns the number of reports that count for the audience, given the customer to which each one is
+    /// confined.
+    pub(crate) fn count(self, confined_to: impl Iterator<Item = Option<u64>> + Clone) -> usize {
+        let mut customers = confined_to.clone().flatten();
+        let only = customers.next().filter(|first| customers.all(|customer| customer == *first));
+        let is_hidden = only.is_some_and(|customer| self != Audience::Customer(customer));
+        confined_to.filter(|customer| !is_hidden || customer.is_none()).count()
+    }
+}
+
 /// The customer of each reporter of a campaign or a checksum. It is absent from most rows.
 #[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
 #[cbor(transparent)]

@@ -11,6 +11,7 @@ mod audience;
 mod campaign;
 mod challenges;
 mod duplicates;
+mod former_checksums;
 mod greylist;
 mod reputation;
 mod rows;
@@ -18,16 +19,20 @@ mod segments;
 mod training;
 
 pub use audience::Audience;
-pub use campaign::{CampaignCopy, CampaignRef, Clawback, DomainHash, OwnClawback, Trigger};
+pub use campaign::{
+    CampaignCopy, CampaignRef, Clawback, CopySender, DomainHash, OwnClawback, Stranger, Trigger,
+};
 pub use challenges::{Challenge, ChallengeTable};
 pub use greylist::{GreylistStatus, Triplet};
-pub use reputation::{Complaint, ContactHash, DomainUpdate, Reputation};
-pub use rows::{Rows, Scan, Visit, key_range};
+pub use reputation::{Basis, Complaint, ContactHash, DomainUpdate, Reputation};
+pub use rows::{MEMORY_PREFIX, Rows, Scan, Visit, key_range};
 pub use training::{Feedback, Fitted, ImplicitHam, Imported, Refit, Scope};
 
+use crate::memory;
 use crate::sketch::Checksum;
 use campaign::CampaignTable;
 use estafette_record::{Decode, Encode, as_bytes};
+use former_checksums::FormerChecksums;
 use greylist::Greylist;
 use reputation::ReputationTable;
 use segments::SegmentTable;
@@ -52,7 +57,7 @@ pub enum Event {
     #[n(1)] Passed(#[n(0)] Triplet),
     /// A client sent to a spamtrap.
     #[n(2)] SpamtrapHit(#[n(0)] IpAddr),
-    /// A remote server accepted mail from a local account. This feeds the auto-allowlist.
+    /// A remote server accepted mail from a local account. The address is then no new recipient.
     #[n(3)] MailSent(#[n(0)] ContactHash),
     /// The reputation of an authenticated domain changed.
     #[n(4)] Domain(#[n(0)] DomainUpdate),
@@ -87,14 +92,34 @@ pub enum Event {
     #[n(16)] Forget(#[n(0)] u64),
     /// An import brought kept mail or a Junk folder.
     #[n(17)] Imported(#[n(0)] Box<Imported>),
+    /// The memory of reports changes.
+    #[n(18)] Memory(#[n(0)] memory::Change),
+    /// The site's history of the sender with this name is deleted.
+    #[n(19)] ForgetSender(#[n(0)] String),
 }
 
-estafette_record::cluster_formats!(unchecked Event {
+estafette_record::cluster_formats!(Event {
     FORMAT_FIRST: [
-        Tried, Passed, SpamtrapHit, MailSent, Domain, Reported, Reset, Quarantined, ChallengeSent,
-        Released, ClawbackDone, ComplaintWithdrawn, Segment, Counted, Complained, ImplicitHam, Forget,
+        Tried,
+        Passed,
+        SpamtrapHit,
+        MailSent,
+        Domain,
+        Reported,
+        Reset,
+        Quarantined,
+        ChallengeSent,
+        Released,
+        ClawbackDone,
+        ComplaintWithdrawn,
+        Segment,
+        Counted,
+        Complained,
+        ImplicitHam,
+        Forget,
         Imported,
     ],
+    FORMAT_V0_2: [Memory, ForgetSender],
 });
 
 impl Event {
@@ -105,6 +130,7 @@ impl Event {
             Event::ImplicitHam(ham) => Some(ham.account),
             Event::Imported(sample) => Some(sample.account),
             Event::Quarantined(challenge) => Some(challenge.account),
+            Event::Memory(memory::Change::Reported(report)) => Some(report.opinion.account),
             _ => None,
         }
     }
@@ -179,6 +205,7 @@ impl Batch {
 pub struct FilterState {
     grey: Greylist,
     reputation: ReputationTable,
+    former_checksums: FormerChecksums,
     campaigns: CampaignTable,
     training: TrainingTable,
     challenges: ChallengeTable,
@@ -189,24 +216,38 @@ pub struct FilterState {
 
 impl FilterState {
     /// Applies a batch at the log time `time_ms`, and writes the changes to `rows`.
-    pub fn apply(&mut self, time_ms: u64, batch: Batch, rows: &mut dyn Rows) {
+    ///
+    /// Returns the changes to the memory of reports. They read from the disk, so the caller applies them
+    /// once it no longer locks this state.
+    pub fn apply(&mut self, time_ms: u64, batch: Batch, rows: &mut dyn Rows) -> Vec<memory::Change> {
         let limits = batch.limits;
         if self.swept != time_ms / DAY_MS {
             self.swept = time_ms / DAY_MS;
             self.grey.sweep(time_ms, &limits, rows);
             self.reputation.sweep(time_ms, rows);
+            self.former_checksums.sweep(time_ms, rows);
             self.challenges.sweep(time_ms, &limits, rows);
         }
-        self.apply_without_sweep(time_ms, batch, rows);
+        self.apply_without_sweep(time_ms, batch, rows)
     }
 
     /// Like [`FilterState::apply`], for a time that is in doubt. It keeps the greylist, the reputations and
     /// the challenges whatever their age. Campaigns are short-lived, and their number must stay bounded.
-    pub fn apply_without_sweep(&mut self, time_ms: u64, batch: Batch, rows: &mut dyn Rows) {
+    pub fn apply_without_sweep(
+        &mut self,
+        time_ms: u64,
+        batch: Batch,
+        rows: &mut dyn Rows,
+    ) -> Vec<memory::Change> {
         let Batch { limits, events } = batch;
+        let mut changes = Vec::new();
         self.campaigns.sweep(time_ms, &limits, rows);
         for event in events {
+            if let Event::Reset(Scope::Account(account)) | Event::Forget(account) = event {
+                changes.push(memory::Change::Forgotten(account));
+            }
             match event {
+                Event::Memory(change) => changes.push(change),
                 Event::Segment { node, name } => {
                     if !self.segments.enter(node, name, rows) {
                         break;
@@ -233,6 +274,7 @@ impl FilterState {
                 Event::ImplicitHam(ham) => self.training.add_implicit(*ham, rows),
                 Event::Imported(sample) => self.training.add_imported(*sample, rows),
                 Event::Reset(scope) => self.reset(scope, rows),
+                Event::ForgetSender(name) => self.reputation.forget(&name, rows),
                 Event::Forget(account) => {
                     self.reset(Scope::Account(account), rows);
                     self.challenges.forget(account, rows);
@@ -247,6 +289,7 @@ impl FilterState {
         }
         self.campaigns.write(time_ms, rows);
         self.training.refit_accounts();
+        changes
     }
 
     fn counted(&mut self, time_ms: u64, copy: CampaignCopy, limits: &Limits) {
@@ -267,9 +310,9 @@ impl FilterState {
             }
         }
         if is_withdrawn {
-            self.reputation.unmarked(by, &mark.files, mark.is_spam, rows);
+            self.former_checksums.unmarked(by, &mark.files, mark.is_spam, rows);
         } else {
-            self.reputation.files(time_ms, reporter, &mark.files, mark.is_spam, rows);
+            self.former_checksums.marked(time_ms, reporter, &mark.files, mark.is_spam, rows);
         }
         self.training.mark(mark, rows);
     }
@@ -280,6 +323,7 @@ impl FilterState {
             && let Scope::Account(account) = scope
         {
             self.campaigns.reset(scope.number());
+            self.former_checksums.reset(scope.number(), rows);
             self.reputation.reset(account, rows);
         }
     }
@@ -292,6 +336,7 @@ impl FilterState {
         Ok(FilterState {
             grey: Greylist::load(scan)?,
             reputation: ReputationTable::load(scan)?,
+            former_checksums: FormerChecksums::load(scan)?,
             campaigns: CampaignTable::load(scan)?,
             training: TrainingTable::load(scan)?,
             challenges: ChallengeTable::load(scan)?,
@@ -315,9 +360,14 @@ impl FilterState {
         self.reputation.has_spamtrap_hit(client, now_ms, within_ms)
     }
 
-    /// Returns whether the pair of account and address is on the auto-allowlist.
+    /// Returns whether the account of the pair has written to its address within about a year.
     pub fn has_written(&self, contact: &ContactHash) -> bool {
         self.reputation.has_written(contact)
+    }
+
+    /// Yields the names of all senders in the site's history.
+    pub fn senders(&self) -> impl Iterator<Item = &str> {
+        self.reputation.senders()
     }
 
     /// Returns the reputation that a domain has with `audience` at the time `now_ms`, if it has one.
@@ -326,9 +376,14 @@ impl FilterState {
     }
 
     /// Returns whether a checksum has at least three spam reports that count for `audience`, and three
-    /// for each ham report.
+    /// for each ham report. Only reports in the format of version 0.1.0 are considered.
     pub fn is_reported_hash(&self, file: &Checksum, audience: Audience) -> bool {
-        self.reputation.is_reported_hash(file, audience)
+        self.former_checksums.is_reported_hash(file, audience)
+    }
+
+    /// Returns whether a checksum has any report in the format of version 0.1.0.
+    pub fn has_former_checksum(&self, file: &Checksum) -> bool {
+        self.former_checksums.contains(file)
     }
 
     /// Returns the campaigns of bulk detection.

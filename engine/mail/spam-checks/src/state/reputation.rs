@@ -1,22 +1,18 @@
-//! The auto-allowlist, spamtrap hits, and the reputation of domains and attachments.
+//! The site's history of senders, the hashes of the addresses to which accounts have written, and spamtrap
+//! hits. A sender is an authenticated domain, or an address at a shared one (decision 162).
 
-use super::audience::{Audience, Complainants, Customers, Reporters, note_customer};
+use super::audience::{Audience, Complainants};
 use super::rows::{Kind, Rows, Scan, decode, encode, period, period_and_name};
 use super::{DAY_MS, StateError};
-use crate::sketch::Checksum;
 use estafette_record::{Decode, Encode, as_bytes};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::net::IpAddr;
 
-/// Contacts, domains and attachments expire twelve periods after their last use.
+/// Contacts and domains expire twelve periods after their last use.
 const PERIOD_MS: u64 = 30 * DAY_MS;
 const PERIODS_KEPT: u32 = 12;
 /// The retention of spamtrap hits, in days.
 const SPAMTRAP_DAYS: u32 = 2;
-/// The number of spam reports that an attachment needs, per ham report.
-const MARKS_MIN: usize = 3;
-/// The most reporters of each class that are tracked per attachment.
-const REPORTERS_MAX: usize = 16;
 
 /// The hash of a local account and either an address it wrote to or a domain it reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
@@ -45,12 +41,27 @@ impl ContactHash {
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct DomainUpdate {
-    /// The authenticated domain.
+    /// The [name of the sender](crate::identity::Identity::site_name).
     #[n(0)] pub domain: String,
     /// The number of messages that were delivered as ham, counted per recipient.
     #[n(1)] pub ham: u32,
     /// The account that reported a message as spam. A [`Complaint`] also names the campaigns.
     #[n(2)] pub complained: Option<u64>,
+    /// What else the messages show. It requires the cluster format of version 0.2.
+    #[n(3)] pub basis: Option<Basis>,
+}
+
+/// What the messages of a [`DomainUpdate`] show besides their number.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
+pub enum Basis {
+    /// One message has authenticated its From address.
+    #[n(0)] Author,
+    /// One message with this From domain was ham, although nothing authenticated it.
+    #[n(1)] Unauthenticated,
+    /// The messages were imported, and the oldest has this date, in ms since 1970.
+    #[n(2)] Imported(#[n(0)] u64),
 }
 
 /// A spam report on a message of an authenticated domain.
@@ -59,7 +70,7 @@ pub struct DomainUpdate {
 pub struct Complaint {
     /// The ID of the reporting account.
     #[n(0)] pub account: u64,
-    /// The authenticated domain.
+    /// The [name of the sender](crate::identity::Identity::site_name).
     #[n(1)] pub domain: String,
     /// The current campaigns of the message's attachments, and last that of its text.
     #[n(2)] pub campaigns: Vec<u64>,
@@ -79,6 +90,8 @@ const COMPLAINTS_MIN: u32 = 3;
 const HAM_PER_COMPLAINT_BAD: u32 = 10;
 /// The number of reported campaigns from which on a bad reputation counts against further ones.
 const CAMPAIGNS_MIN: usize = 3;
+/// A domain is known to authenticate after so many authenticated messages, and so many for each other one.
+const AUTHENTICATED_MIN: u32 = 50;
 /// The most reported campaigns that are tracked per domain.
 const CAMPAIGNS_MAX: usize = 8;
 
@@ -93,6 +106,8 @@ pub struct Reputation {
     pub reported_campaigns: usize,
     /// Whether its first 20 ham messages are at least three days old.
     pub is_established: bool,
+    /// Whether it is established, and 50 of its messages have authenticated for each one that has not.
+    pub always_authenticates: bool,
 }
 
 impl Reputation {
@@ -127,21 +142,31 @@ struct Tally {
     /// The reported campaigns, each with its first reporter. `None` stands for all expired ones.
     #[n(3)] reported: Vec<(Option<u64>, u64)>,
     #[n(4)] complainants: Option<Box<Complainants>>,
+    /// The numbers of messages with the bases [`Basis::Author`] and [`Basis::Unauthenticated`].
+    #[n(5)] authenticated: Option<u32>,
+    #[n(6)] unauthenticated: Option<u32>,
 }
 
-/// The users who reported messages with an attachment.
-#[rustfmt::skip]
-#[derive(Clone, Debug, Default, Encode, Decode)]
-struct Marks {
-    #[n(0)] as_spam: BTreeSet<u64>,
-    #[n(1)] as_ham: BTreeSet<u64>,
-    #[n(2)] customers: Option<Box<Customers>>,
-}
+impl Tally {
+    /// Counts the basis of an update at `time_ms`, and begins the probation when there is enough ham.
+    fn count(&mut self, basis: Option<Basis>, time_ms: u64) {
+        let increment = |count: &mut Option<u32>| *count = Some(count.unwrap_or(0).saturating_add(1));
+        let mut from_ms = time_ms;
+        match basis {
+            Some(Basis::Author) => increment(&mut self.authenticated),
+            Some(Basis::Unauthenticated) => increment(&mut self.unauthenticated),
+            Some(Basis::Imported(first_ms)) => from_ms = first_ms.min(time_ms),
+            None => {}
+        }
+        if self.ham >= HAM_MIN {
+            self.probation_from_ms =
+                Some(self.probation_from_ms.map_or(from_ms, |earlier| earlier.min(from_ms)));
+        }
+    }
 
-impl Marks {
-    fn reporters(&self, is_spam: bool) -> Reporters<'_> {
-        let users = if is_spam { &self.as_spam } else { &self.as_ham };
-        Reporters { users, customers: self.customers.as_deref() }
+    fn nearly_always_authenticates(&self) -> bool {
+        let needed = self.unauthenticated.unwrap_or(0).max(1).saturating_mul(AUTHENTICATED_MIN);
+        self.authenticated.unwrap_or(0) >= needed
     }
 }
 
@@ -150,7 +175,6 @@ pub(super) struct ReputationTable {
     spamtrap_hits: HashMap<IpAddr, u64>,
     written: HashMap<ContactHash, u32>,
     domains: HashMap<String, (u32, Tally)>,
-    files: HashMap<Checksum, (u32, Marks)>,
 }
 
 /// Removes a contact and its row, and returns whether it was known.
@@ -206,9 +230,7 @@ impl ReputationTable {
         entry.1.bad = entry.1.bad.saturating_add(u32::from(is_new));
         let is_counted_apart = is_new
             && customer.is_some_and(|customer| entry.1.complainants.get_or_insert_default().add(customer));
-        if entry.1.ham >= HAM_MIN {
-            entry.1.probation_from_ms.get_or_insert(time_ms);
-        }
+        entry.1.count(event.basis, time_ms);
         rows.put(Kind::Domain.key(&[event.domain.as_bytes()]), encode(&*entry));
         if let Some((by, customer)) = event.complained.zip(customer) {
             let confined = ContactHash::confined_complaint(by, &event.domain, customer);
@@ -226,53 +248,32 @@ impl ReputationTable {
         if reported.len() < CAMPAIGNS_MAX && reported.iter().all(|(known, _)| *known != campaign) {
             reported.push((campaign, account));
         }
-        self.domain(time_ms, DomainUpdate { domain, ham: 0, complained: Some(account) }, confined_to, rows);
+        let update = DomainUpdate { domain, ham: 0, complained: Some(account), basis: None };
+        self.domain(time_ms, update, confined_to, rows);
     }
 
     pub(super) fn reputation(&self, domain: &str, audience: Audience, now_ms: u64) -> Option<Reputation> {
-        let (_, Tally { ham, bad, probation_from_ms, reported, complainants }) = self.domains.get(domain)?;
+        let (_, tally) = self.domains.get(domain)?;
+        let Tally { ham, bad, probation_from_ms, reported, complainants, .. } = tally;
         let hidden = complainants.as_ref().map_or(0, |complainants| complainants.hidden_from(audience));
         let is_over = |from_ms: u64| now_ms.saturating_sub(from_ms) >= PROBATION_MS;
+        let is_established = probation_from_ms.is_some_and(is_over);
         Some(Reputation {
             ham: *ham,
             complaints: bad.saturating_sub(hidden),
             reported_campaigns: reported.len(),
-            is_established: probation_from_ms.is_some_and(is_over),
+            is_established,
+            always_authenticates: is_established && tally.nearly_always_authenticates(),
         })
     }
 
-    /// Records a report on these checksums. Only each user's latest report counts.
-    pub(super) fn files(
-        &mut self,
-        time_ms: u64,
-        (by, customer): (u64, Option<u64>),
-        files: &[Checksum],
-        is_spam: bool,
-        rows: &mut dyn Rows,
-    ) {
-        for file in files {
-            let entry = self.files.entry(*file).or_default();
-            entry.0 = period(time_ms, PERIOD_MS);
-            let has_room = entry.1.reporters(is_spam).has_room(customer, REPORTERS_MAX);
-            let Marks { as_spam, as_ham, customers } = &mut entry.1;
-            let (said, unsaid) = if is_spam { (as_spam, as_ham) } else { (as_ham, as_spam) };
-            unsaid.remove(&by);
-            if has_room {
-                said.insert(by);
-            }
-            note_customer(customers, by, customer, [&*said, &*unsaid]);
-            rows.put(Kind::File.key(&[&file.0]), encode(&*entry));
-        }
+    pub(super) fn senders(&self) -> impl Iterator<Item = &str> {
+        self.domains.keys().map(String::as_str)
     }
 
-    /// Withdraws a spam or ham report on these checksums.
-    pub(super) fn unmarked(&mut self, by: u64, files: &[Checksum], was_spam: bool, rows: &mut dyn Rows) {
-        for file in files {
-            let Some(entry) = self.files.get_mut(file) else { continue };
-            let said = if was_spam { &mut entry.1.as_spam } else { &mut entry.1.as_ham };
-            if said.remove(&by) {
-                rows.put(Kind::File.key(&[&file.0]), encode(&*entry));
-            }
+    pub(super) fn forget(&mut self, name: &str, rows: &mut dyn Rows) {
+        if self.domains.remove(name).is_some() {
+            rows.delete(Kind::Domain.key(&[name.as_bytes()]));
         }
     }
 
@@ -295,23 +296,11 @@ impl ReputationTable {
         }
     }
 
-    /// Withdraws all reports and complaints of an account.
+    /// Withdraws all complaints of an account.
     pub(super) fn reset(&mut self, account: u64, rows: &mut dyn Rows) {
-        let by = super::Scope::Account(account).number();
-        for (file, entry) in &mut self.files {
-            if entry.1.as_spam.remove(&by) | entry.1.as_ham.remove(&by) {
-                rows.put(Kind::File.key(&[&file.0]), encode(&*entry));
-            }
-        }
         let blamed = self.domains.iter().filter(|(_, (_, tally))| tally.bad > 0);
         let blamed: Vec<String> = blamed.map(|(domain, _)| domain.clone()).collect();
         blamed.iter().for_each(|domain| self.withdraw_complaint(account, domain, rows));
-    }
-
-    pub(super) fn is_reported_hash(&self, file: &Checksum, audience: Audience) -> bool {
-        let Some((_, marks)) = self.files.get(file) else { return false };
-        let ham = marks.reporters(false).count(audience);
-        marks.reporters(true).count(audience) >= MARKS_MIN * ham.max(1)
     }
 
     pub(super) fn sweep(&mut self, time_ms: u64, rows: &mut dyn Rows) {
@@ -329,12 +318,6 @@ impl ReputationTable {
         self.domains.retain(|domain, (last, _)| {
             if *last < oldest {
                 rows.delete(Kind::Domain.key(&[domain.as_bytes()]));
-            }
-            *last >= oldest
-        });
-        self.files.retain(|file, (last, _)| {
-            if *last < oldest {
-                rows.delete(Kind::File.key(&[&file.0]));
             }
             *last >= oldest
         });
@@ -356,11 +339,6 @@ impl ReputationTable {
         })?;
         scan(Kind::Domain.range(), &mut |key, value| {
             table.domains.insert(text(key).map_err(|_| bad(key))?, decode(key, value)?);
-            Ok(())
-        })?;
-        scan(Kind::File.range(), &mut |key, value| {
-            let file = key.get(1..).and_then(|file| file.try_into().ok()).ok_or_else(|| bad(key))?;
-            table.files.insert(Checksum(file), decode(key, value)?);
             Ok(())
         })?;
         Ok(table)

@@ -39,7 +39,14 @@ pub(super) enum Kind {
     Challenge = b'K',
 }
 
-/// The lowest and the highest kind byte.
+/// The second byte of a key of [`Kind::SpamtrapHit`] is ASCII. The values from this one on are free for
+/// tables that are newer than version 0.1.0.
+const NEWER_TABLES: u8 = 0x80;
+/// The beginning of all keys of the [memory of reports](crate::memory).
+pub const MEMORY_PREFIX: [u8; 2] = [Kind::SpamtrapHit as u8, 0xF0];
+
+/// The lowest and the highest kind byte. They must not change: a snapshot names its key ranges, and a
+/// node refuses one with other ranges, such as that of version 0.1.0. See [`NEWER_TABLES`].
 const FIRST: u8 = b'A';
 const LAST: u8 = b'K';
 
@@ -58,7 +65,10 @@ impl Kind {
 
     /// Returns the key range of this kind.
     pub(super) fn range(self) -> Range<Vec<u8>> {
-        vec![self as u8]..vec![self as u8 + 1]
+        match self {
+            Kind::SpamtrapHit => vec![self as u8]..vec![self as u8, NEWER_TABLES],
+            _ => vec![self as u8]..vec![self as u8 + 1],
+        }
     }
 
     /// Returns the key range of this kind's rows from before `period`.

@@ -77,6 +77,7 @@ fn copy(text: &str, account: u64, number: u8) -> Event {
         message: [number; 16],
         is_suspect: true,
         source: None,
+        sender: None,
         movable: vec![(account, Trigger::Count)],
     })
 }
@@ -196,7 +197,7 @@ fn contacts_reputation_and_spamtrap_hits_persist_and_expire() {
     let mut bench = Bench::default();
     let client = IpAddr::from([192, 0, 2, 7]);
     let who = ContactHash::new(1, "A@x.example");
-    let domain = DomainUpdate { domain: "x.example".to_owned(), ham: 3, complained: Some(7) };
+    let domain = DomainUpdate { domain: "x.example".to_owned(), ham: 3, complained: Some(7), basis: None };
     let other = DomainUpdate { complained: Some(8), ham: 0, ..domain.clone() };
     bench.apply(vec![
         Event::SpamtrapHit(client),
@@ -458,7 +459,9 @@ fn a_complaint_can_be_withdrawn_once() {
     let domain = || "x.example".to_owned();
     bench.apply(
         (1..4)
-            .map(|by| Event::Domain(DomainUpdate { domain: domain(), ham: 0, complained: Some(by) }))
+            .map(|by| {
+                Event::Domain(DomainUpdate { domain: domain(), ham: 0, complained: Some(by), basis: None })
+            })
             .collect(),
     );
     bench.apply([1, 1, 9].map(|by| Event::ComplaintWithdrawn(by, domain())).into());
@@ -472,7 +475,8 @@ fn a_complaint_can_be_withdrawn_once() {
 
 #[test]
 fn a_repeated_segment_is_applied_once() {
-    let ham = Event::Domain(DomainUpdate { domain: "a.example".to_owned(), ham: 1, complained: None });
+    let ham =
+        Event::Domain(DomainUpdate { domain: "a.example".to_owned(), ham: 1, complained: None, basis: None });
     let mut bench = Bench::default();
     for (node, name) in [(1, 7), (1, 7), (1, 8), (2, 7), (1, 7)] {
         bench.apply(vec![Event::Segment { node, name }, ham.clone()]);
@@ -512,7 +516,7 @@ fn no_command_fails_at_the_boundaries() {
         Event::Passed(triplet),
         Event::SpamtrapHit(client),
         Event::MailSent(ContactHash([7; 16])),
-        Event::Domain(DomainUpdate { domain: domain(), ham: u32::MAX, complained: Some(1) }),
+        Event::Domain(DomainUpdate { domain: domain(), ham: u32::MAX, complained: Some(1), basis: None }),
         pitch(1, true, true),
         pitch(2, false, true),
         mark_of(1, true, Some(campaign), Some(Checksum::of(b"file"))),

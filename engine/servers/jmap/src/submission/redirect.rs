@@ -126,7 +126,7 @@ fn bracketed(path: &Path) -> Result<String, Error> {
 }
 
 /// Returns the header with `sender` in From. Replies still reach the author.
-fn replace_author(header: &[u8], sender: &str) -> Vec<u8> {
+pub(super) fn replace_author(header: &[u8], sender: &str) -> Vec<u8> {
     let from = field_values(header, "From").next().unwrap_or_default().trim_ascii();
     let name =
         address_list(&unfolded(from), 1).into_iter().next().and_then(|one| one.name).unwrap_or_default();

@@ -14,7 +14,7 @@ use estafette_mailbox::{
     AccountView, DeliveryId, Edit, Flags, HeldBlob, MailboxName, OBJECT_MAX_BYTES, ObjectKind,
 };
 use estafette_mailstore::{ImportedMessage, MailStore};
-use estafette_smtp_server::{Rejected, StoredMessage};
+use estafette_smtp_server::{Rejected, StoredMessage, refusal_of_repeated};
 use estafette_storage::{NewBlob, now_ms};
 use estafette_types::{AccountId, Address, BodyType, EmailId};
 use std::sync::Arc;
@@ -134,7 +134,7 @@ fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
         request.map(|request| redirect::author(context, request, &blob, envelope.as_ref())).transpose()?;
     let (content, structure) = context.message(Content::stored(blob))?;
     let header = header_block(&structure, &content, 0)?;
-    // The pipeline makes the binding check. This one tells the user now, and not when a delay ends.
+    // The pipeline makes the binding checks. These tell the user now, and not when a delay ends.
     let originators =
         if redirect.is_some() { Vec::new() } else { addresses_in(&header, &["Sender", "From"]) };
     let is_own =
@@ -143,6 +143,13 @@ fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
         originators.iter().find(|text| !Address::parse(text).is_ok_and(|address| is_own(&address)))
     {
         return Err(Error::new("forbiddenFrom", format!("the account may not send as {foreign}")));
+    }
+    let refusal = match redirect {
+        Some(Author::Replaced) => refusal_of_repeated(&redirect::replace_author(&header, "<>")),
+        _ => refusal_of_repeated(&header),
+    };
+    if let Some(reply) = refusal {
+        return Err(Error::new("invalidEmail", reply));
     }
     let sender = originators.into_iter().next().unwrap_or(identity.email);
     let envelope = envelope.unwrap_or_else(|| Envelope::of_header(&header, sender));

@@ -22,6 +22,7 @@ use estafette_message_log::{Message, Status};
 use estafette_milter::{Client, Header, Transaction, Verdict};
 use estafette_model::phrase;
 use estafette_raft::NewBlob;
+use estafette_smtp::server::Peer;
 use estafette_smtp::{Error, Reply};
 use estafette_spam_checks::stages::MILTER;
 use estafette_spam_checks::verdict::{Effect, StageResult};
@@ -98,7 +99,7 @@ impl Pipeline<'_> {
             return Ok(());
         }
         let mut results = Vec::new();
-        let draft = Box::pin(self.ask_milters(content, &mut results)).await;
+        let draft = Box::pin(self.ask_milters(content, scan.as_deref(), &mut results)).await;
         let results = self.milter_results.get_or_init(|| results);
         if let (Ok(draft), None, None) = (&draft, &scan, &self.client.identity)
             && results.iter().any(|result| matches!(result.effect, Effect::Deny | Effect::Virus))
@@ -121,8 +122,15 @@ impl Pipeline<'_> {
         Ok(())
     }
 
-    async fn ask_milters(&self, content: &Content, results: &mut Vec<StageResult>) -> Result<Draft, Stop> {
-        let address = self.remote.to_canonical();
+    async fn ask_milters(
+        &self,
+        content: &Content,
+        scan: Option<&ScanResult>,
+        results: &mut Vec<StageResult>,
+    ) -> Result<Draft, Stop> {
+        let caller = self.original_caller(scan);
+        let address = caller.client.to_canonical();
+        let peer = Peer { hello: caller.hello.to_owned(), ..self.client.clone() };
         let is_submitted = self.client.identity.is_some();
         let mut draft = Draft::of(content).await?;
         let name = if is_submitted { None } else { self.inbound.spam_filter.client_name(address).await };
@@ -131,7 +139,7 @@ impl Pipeline<'_> {
             queue_id: self.queue_id,
             address,
             name: name.as_deref(),
-            peer: self.client,
+            peer: &peer,
             envelope: self.envelope,
         };
         for milter in self.milters().collect::<Vec<_>>() {
@@ -140,6 +148,12 @@ impl Pipeline<'_> {
                 Err(Failure::Milter(error)) => milter.failed(error),
                 Err(Failure::Local(reply)) => return Err(reply.into()),
             };
+            // A trusted relay would turn a rejection into backscatter. The reason may be a virus.
+            let is_relayed = scan.is_some_and(|scan| scan.relay.is_some());
+            if is_relayed && matches!(&verdict, Verdict::Refuse(reply) if reply.code >= 500) {
+                results.push(StageResult { effect: Effect::Virus, ..result });
+                continue;
+            }
             results.push(result);
             match verdict {
                 Verdict::Discard => return Err(Stop::Discard),

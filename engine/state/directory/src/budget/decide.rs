@@ -40,6 +40,7 @@ fn is_exempt(command: &Command) -> bool {
         Change::OpenId(change) => !matches!(**change, OpenIdChange::SetProvider { .. }),
         Change::SetSendAs { granted, .. } => !granted,
         Change::ChangeMembers { add, .. } => add.is_empty(),
+        Change::List(crate::ListChange::MailingList { .. }) => true,
         Change::SetBcc { to, .. } => to.is_empty(),
         // Credentials and keys.
         Change::SetPassword { .. } | Change::Credential(_) | Change::Dkim { .. } | Change::Ldap(..)

@@ -154,6 +154,7 @@ impl Directory {
             Record::GroupPolicy(_, one) => {
                 json!({"writers": one.writers, "members_send_as": one.members_send_as})
             }
+            Record::MailingList(_, list) => json!({"enabled": list.is_enabled, "removed": list.removed}),
             Record::OpenIdBinding(_, one) => {
                 json!({"issuer": one.issuer, "subject": one.subject, "created_ms": one.created_ms})
             }

@@ -87,9 +87,17 @@ fn keeps_member(to: &Destination, place: &Place, review: &mut Review<'_>) -> boo
         _ => (None, "the group".to_owned()),
     };
     let name = review.directory.destination_name(to);
+    review.keeps(member_key(alias, to, &name), format_args!("the destination {name} of {list}"))
+}
+
+/// The key of the fact that an alias, or else the owner's group, has the destination called `name`.
+pub(super) fn member_key<'n>(
+    alias: Option<AliasId>,
+    to: &Destination,
+    name: &'n str,
+) -> (&'static str, Option<AliasId>, Option<Node>, Option<&'n str>) {
     // A rename changes the name of a bound destination, but not its target.
-    let key = ("member", alias, to.target(), to.target().is_none().then_some(&name));
-    review.keeps(key, format_args!("the destination {name} of {list}"))
+    ("member", alias, to.target(), to.target().is_none().then_some(name))
 }
 
 pub(crate) fn domain_alias(name: &Domain, slot: &mut Option<DomainId>, review: &mut Review<'_>) {

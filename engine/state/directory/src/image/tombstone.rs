@@ -6,8 +6,10 @@
 //! - The same functions, those of [`super::review`], write a tombstone and compare a backup with it.
 
 use super::is_imaged;
+use super::review::member_key;
 use crate::decide::Draft;
 use crate::hosting::{Place, places_in};
+use crate::model::Destination;
 use crate::store::table::Owner;
 use crate::store::tables::{Directory, Record, RecordName};
 use estafette_record::{Decode, Encode, encode};
@@ -185,6 +187,17 @@ impl Draft<'_> {
         facts.extend(review.facts);
         let tombstone =
             Tombstone { created_ms, deleted_ms: self.time_ms, restored_ms: None, with_domain, facts };
+        self.put(Record::Tombstone(owner, tombstone));
+    }
+
+    /// Notes that outside members have left a group after its deletion.
+    pub(crate) fn revoke_members_in_tombstone(&mut self, group: AccountId, members: &[Destination]) {
+        let owner = Owner::Account(group);
+        let Some(mut tombstone) = self.directory.tombstones.get(&owner).cloned() else { return };
+        for member in members {
+            let name = self.directory.destination_name(member);
+            tombstone.facts.remove(&digest(member_key(None, member, &name)));
+        }
         self.put(Record::Tombstone(owner, tombstone));
     }
 

@@ -47,6 +47,12 @@ impl Draft<'_> {
             ListChange::Group(id, policy, senders) => {
                 self.set_group_policy(*id, *policy, senders.as_deref())?
             }
+            ListChange::MailingList { group, is_enabled, forget } => {
+                self.change_mailing_list(*group, *is_enabled, forget)?
+            }
+            ListChange::RemoveMember { group, address, reason, reply } => {
+                self.remove_list_member(*group, address, *reason, reply.as_deref())?
+            }
         }
         Ok(Reply::Done)
     }

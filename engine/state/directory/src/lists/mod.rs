@@ -10,6 +10,7 @@
 
 pub(crate) mod decide;
 pub(crate) mod gate;
+pub(crate) mod mailing;
 pub(crate) mod members;
 
 use crate::command::Change;
@@ -20,6 +21,7 @@ use crate::resolve::Node;
 use crate::store::references::{IdMap, References};
 use crate::store::table::{Key, Owner};
 use crate::store::tables::{Directory, Record};
+use estafette_model::RemovalReason;
 pub use estafette_model::Writers;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId, LocalPart};
@@ -74,6 +76,26 @@ pub enum ListChange {
     #[n(0)] AliasSenders(#[n(0)] AliasId, #[n(1)] Vec<AllowedSender>),
     /// Replaces the policy of a group and, if they are given, its allowed senders.
     #[n(1)] Group(#[n(0)] AccountId, #[n(1)] GroupPolicy, #[n(2)] Option<Vec<AllowedSender>>),
+    /// Changes whether a group acts as a mailing list, and forgets removed members.
+    #[n(2)] MailingList {
+        /// The group.
+        #[n(0)] group: AccountId,
+        /// The new value of the option; `None` keeps it.
+        #[n(1)] is_enabled: Option<bool>,
+        /// The addresses whose removal is forgotten.
+        #[n(2)] forget: Vec<String>,
+    },
+    /// Removes an outside member from a group, which may be deleted. Only the server proposes this.
+    #[n(3)] RemoveMember {
+        /// The group.
+        #[n(0)] group: AccountId,
+        /// The member's address, in lower case.
+        #[n(1)] address: String,
+        /// The cause.
+        #[n(2)] reason: RemovalReason,
+        /// The reply in a bounce.
+        #[n(3)] reply: Option<String>,
+    },
 }
 
 impl ListChange {
@@ -81,6 +103,8 @@ impl ListChange {
         match self {
             ListChange::AliasSenders(..) => "alias.senders",
             ListChange::Group(..) => "group.policy",
+            ListChange::MailingList { .. } => "group.mailing-list",
+            ListChange::RemoveMember { .. } => "group.member-removed",
         }
     }
 
@@ -88,7 +112,9 @@ impl ListChange {
     pub(crate) fn judged_as(&self) -> Change {
         match *self {
             ListChange::AliasSenders(alias, _) => Change::DeleteAlias { alias },
-            ListChange::Group(group, ..) => {
+            ListChange::Group(group, ..)
+            | ListChange::MailingList { group, .. }
+            | ListChange::RemoveMember { group, .. } => {
                 Change::ChangeMembers { group, add: Vec::new(), remove: Vec::new(), keep_copy: None }
             }
         }
@@ -118,6 +144,12 @@ pub enum AddressRefusal {
     /// A delegate would let a further account send from the address of a list.
     #[error("only an administrator can let further accounts send from this address")]
     #[n(3)] GrantByDelegate,
+    /// A new member has unsubscribed from the group, or complained about its mail.
+    #[error("{address} has left this mailing list; if its owner wants to return, forget the removal first")]
+    #[n(4)] Unsubscribed {
+        /// The address.
+        #[n(0)] address: String,
+    },
 }
 
 impl AddressRefusal {
@@ -127,6 +159,7 @@ impl AddressRefusal {
             AddressRefusal::MustStayOpen { .. } => "must-stay-open",
             AddressRefusal::SharedWithAccount => "shared-with-account",
             AddressRefusal::GrantByDelegate => "grant-by-delegate",
+            AddressRefusal::Unsubscribed { .. } => "unsubscribed",
         }
     }
 }
@@ -254,6 +287,9 @@ impl Directory {
     /// Checks the rights for a change. The first senders complete a new alias, which may already be
     /// closed to the delegate who has created it.
     pub(crate) fn allowed_list(&self, actor: AccountId, change: &ListChange) -> Result<(), Refusal> {
+        if matches!(change, ListChange::RemoveMember { .. }) {
+            return Err(Refusal::NotAllowed);
+        }
         if let ListChange::AliasSenders(id, _) = change
             && !self.allowed_senders.contains_key(&Node::Alias(*id))
             && let Some(alias) = self.alias(*id).filter(|alias| alias.options.writers == Writers::Listed)

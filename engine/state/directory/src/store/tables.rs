@@ -40,6 +40,7 @@ use crate::image::secrets::{self, only_secrets};
 use crate::image::tombstone::{Review, Tombstone};
 use crate::ldap::password::LdapPassword;
 use crate::ldap::{LdapAliasKind, LdapId, LdapLink, LdapSource};
+use crate::lists::mailing::MailingList;
 use crate::lists::{AllowedSenders, GroupPolicy};
 use crate::login::announcements::Announcements;
 use crate::login::credentials::{AccountCredentials, ClusterCredentials};
@@ -513,6 +514,11 @@ tables! {
         /// The resellers who have chosen a customer's identity provider, LDAP server and old servers.
         148 ServerAuthors(CustomerId => ServerAuthors) in server_authors: BTreeMap<CustomerId, ServerAuthors> {
             owner: customer, lifetime: UntilPurge, restore: WithServer, cost: to_key,
+            references: None, index: None, secrets: None, review: None,
+        }
+        /// A restore brings no removed member back, because the review of the account leaves it out.
+        149 MailingList(AccountId => MailingList) in mailing_lists: BTreeMap<AccountId, MailingList> {
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: None,
         }
     }

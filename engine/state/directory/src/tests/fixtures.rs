@@ -705,6 +705,7 @@ fn commands() {
         budgets::changes(),
         shared_settings::changes(),
         shard_groups::changes(),
+        lists::changes_of_mailing_lists(),
     ]
     .concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();

@@ -44,6 +44,7 @@ use crate::log::Change;
 use crate::pages::Pages;
 use crate::read;
 use crate::rows::{AccountRow, AccountState, MailboxRow, MessageState};
+use crate::senders::{self, SENDER_CHANGES_MAX, SenderChange, SenderEvent};
 use crate::watch::Notification;
 use delivery::period_of;
 use estafette_record::format::FORMAT_FIRST;
@@ -277,6 +278,7 @@ impl<'a> Applier<'a> {
                 crate::duplicates::record(self.tx, self.at, ids, self.context.time_ms)?;
                 Ok(Response::Done)
             }
+            Action::RecordSenders { changes } => self.record_senders(changes),
             Action::RecordSignIns { entries } => {
                 let mut history = read::sign_ins(&*self.tx, self.at)?;
                 history.merge(entries);
@@ -299,6 +301,29 @@ impl<'a> Applier<'a> {
             Action::History(action) => self.history(action),
             Action::Cold(action) => self.cold(action),
         }
+    }
+
+    fn record_senders(&mut self, changes: &[SenderChange]) -> Result<Response, Abort> {
+        if changes.len() > SENDER_CHANGES_MAX {
+            return Err(Refusal::TooMuch.into());
+        }
+        let now_ms = self.context.time_ms;
+        for change in changes {
+            match change {
+                SenderChange::Event(name, event) => {
+                    let email = match event {
+                        SenderEvent::Delivered(id) => self.delivered(*id)?.map(|delivered| delivered.email),
+                        _ => None,
+                    };
+                    senders::record_event(self.tx, self.at, (name, *event), email, now_ms)?;
+                }
+                SenderChange::Newcomer(domain) => {
+                    senders::record_newcomer(self.tx, self.at, *domain, now_ms)?
+                }
+                SenderChange::Clear => senders::clear(self.tx, self.at),
+            }
+        }
+        Ok(Response::Done)
     }
 
     fn finish(mut self) -> Result<(), Abort> {

@@ -130,6 +130,7 @@ impl AccountCheck {
             }
             Kind::Document => self.documents.add(parsed.tail, value)?,
             Kind::Mirror => self.mirrored.extend(crate::mirror::check_row(parsed.tail, value)?),
+            Kind::Senders => crate::senders::check_row(parsed.tail, value)?,
             Kind::Duplicates => drop(crate::duplicates::decode(value)?),
             Kind::Purging => drop(self.purging.insert(MailboxId(parsed.number()?))),
             _ => return None,

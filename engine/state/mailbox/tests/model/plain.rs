@@ -143,8 +143,10 @@ impl Account {
             Action::Documents { .. } => Err(Refusal::StateMismatch),
             // Tested in `tests/model/history.rs` and `tests/history.rs`.
             Action::History(_) => Err(Refusal::NotFound),
-            // Tested in `src/sign_ins.rs` and `src/duplicates.rs`.
-            Action::RecordSignIns { .. } | Action::RecordDuplicates { .. } => Ok(Response::Done),
+            // Tested in `src/sign_ins.rs`, `src/duplicates.rs` and `src/senders.rs`.
+            Action::RecordSignIns { .. } | Action::RecordDuplicates { .. } | Action::RecordSenders { .. } => {
+                Ok(Response::Done)
+            }
             // Tested in `src/apply/auto_reply.rs`.
             Action::AutoReply { .. } => Err(Refusal::AutoReplyLimit),
             // Tested in `tests/shard_move.rs`.

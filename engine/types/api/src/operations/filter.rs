@@ -37,7 +37,44 @@ operations! {
         served: AfterBarrier,
     }
 
-    /// Deletes the Bayes training data of an account.
+    /// Lists the senders whose mail the owner has moved into or out of Junk, latest first. Sort keys:
+    /// `time`, `sender`, `decision`.
+    ListSenderDecisions(account: String) {
+        route: GET "/accounts/{account}/filter/senders",
+        query: ListQuery,
+        request: none,
+        response: 200 page(SenderDecision),
+        subject: Account,
+        who: OwnerOr(Filter),
+        token: Area(Filter),
+        open_to: [Support, DomainToken, AppPassword, SignInLink],
+        recent_sign_in: Never,
+        audit: Opens("training"),
+        duration: Short,
+        served: AfterBarrier,
+    }
+
+    /// Undoes the owner's decision on a sender, whose mail is then filtered like any other.
+    UndoSenderDecision(
+        account: String,
+        /// The sender, as it is listed.
+        sender: String,
+    ) {
+        route: DELETE "/accounts/{account}/filter/senders/{sender}",
+        query: none,
+        request: none,
+        response: 200 json(Empty),
+        subject: Account,
+        who: OwnerOr(Filter),
+        token: Area(Filter),
+        open_to: [DomainToken],
+        recent_sign_in: ForOthers,
+        audit: Changes("training"),
+        duration: Short,
+        served: AfterBarrier,
+    }
+
+    /// Deletes the Bayes training data of an account, and its history of senders.
     ResetAccountTraining(account: String) {
         route: DELETE "/accounts/{account}/filter/training",
         query: none,
@@ -133,7 +170,7 @@ operations! {
         served: AfterBarrier,
     }
 
-    /// Returns the state of signed updates and of the DNS blocklists on each node.
+    /// Returns the state of signed updates, of feeds and of the DNS blocklists on each node.
     ShowFilterStatus() {
         route: GET "/filter/status",
         query: none,
@@ -147,6 +184,22 @@ operations! {
         audit: Nothing,
         duration: Short,
         served: AfterBarrier,
+    }
+
+    /// Returns the signed feed of checksums that other sites subscribe to, if `filter.publish_feed` is set.
+    DownloadFilterFeed() {
+        route: GET "/filter/feed",
+        query: none,
+        request: none,
+        response: 200 file("text/plain"),
+        subject: None,
+        who: Anybody,
+        token: Never,
+        open_to: [],
+        recent_sign_in: Never,
+        audit: Nothing,
+        duration: Long,
+        served: Locally,
     }
 
     /// Deletes the training data of the shared Bayes classifier.

@@ -38,6 +38,7 @@ mod erasures;
 mod filter;
 mod leavers;
 mod mailboxes;
+mod mailing_lists;
 mod message_log;
 mod monitoring;
 mod operators;
@@ -75,5 +76,5 @@ export! {
     access, accounts, aliases, audit, backups, branding, certificates, cluster, credentials,
     customers, deleted, domains, erasures, filter, leavers, mailboxes, message_log, monitoring,
     operators, plans, quarantine, queue, reports, sending, sessions, settings, sign_in, signing, support,
-    user_rules, webhooks,
+    mailing_lists, user_rules, webhooks,
 }

@@ -3,7 +3,7 @@
 use crate::MailApi;
 use estafette_api_types::{self as wire, PolicySource};
 use estafette_directory::{FILE_ENTRY, FilterPolicy, FilterScope, PolicyView, QUOTA_WARNING_PERCENT};
-use estafette_spam_checks::stages::{CHALLENGE, POLICY_STAGES, STAGES};
+use estafette_spam_checks::stages::{BACKSCATTER, CHALLENGE, POLICY_STAGES, STAGES};
 use estafette_spam_checks::state::DAY_MS;
 use estafette_spam_checks::verdict::{DENYLIST, LEVEL, THRESHOLD};
 use estafette_spam_filter::Settings;
@@ -130,12 +130,12 @@ fn entries(own: PolicyView<'_>, above: &Levels<'_>) -> Vec<wire::InheritedEntry>
     entries
 }
 
-/// The stages that run at RCPT come first, and the challenge follows the verdict.
+/// The stages that run at RCPT come first. The search for backscatter and the challenge follow the scan.
 fn checks(api: &MailApi, all: &Levels<'_>, above: &Levels<'_>) -> Vec<wire::FilterCheck> {
     let (last, first): (Vec<_>, Vec<_>) = POLICY_STAGES
         .into_iter()
         .map(|(name, text)| (name, text, true))
-        .partition(|stage| stage.0 == CHALLENGE);
+        .partition(|stage| [BACKSCATTER, CHALLENGE].contains(&stage.0));
     let scored = STAGES.iter().map(|stage| (stage.name, stage.description, stage.is_default_on));
     let check = |(name, description, is_default_on): (&str, &str, bool)| {
         let state = |levels: &Levels<'_>| nearest(levels, is_default_on, |one| one.stages.get(name).copied());

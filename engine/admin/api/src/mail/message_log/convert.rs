@@ -136,7 +136,8 @@ fn what_if(
         let as_then = |result: &StageResult| {
             own.as_ref().filter(|own| own.stage == result.stage).unwrap_or(result).clone()
         };
-        let results: Vec<StageResult> = results.iter().map(as_then).collect();
+        let added = own.iter().filter(|own| results.iter().all(|result| result.stage != own.stage));
+        let results: Vec<StageResult> = results.iter().map(as_then).chain(added.cloned()).collect();
         api.group.spam_filter.what_if(&address, &results, then.threshold, without)
     };
     Some(wire::WhatIf { address, verdict: convert::verdict(verdict, own.as_ref(), results) })

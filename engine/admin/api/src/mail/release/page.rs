@@ -1,11 +1,11 @@
-//! Renders the release page in English or French. It runs no script, and its one style element is
-//! admitted by a nonce.
+//! Renders the release page in English or French.
 
 use super::LETTERS;
-use crate::ApiError;
+use crate::http::plain_page::{Notice, language_of, respond};
 use askama::Template;
-use axum::http::{HeaderMap, StatusCode, Uri, header};
-use axum::response::{Html, IntoResponse, Response};
+use axum::http::{HeaderMap, StatusCode, Uri};
+use axum::response::Response;
+use estafette_directory::Language;
 use estafette_spam_checks::state::Challenge;
 use estafette_spam_filter::link_name;
 use estafette_web::Look;
@@ -19,9 +19,6 @@ pub(super) enum Outcome {
     TooManyAttempts,
     Unavailable,
 }
-
-/// A heading and a paragraph.
-type Notice = (&'static str, &'static str);
 
 /// All texts in one language.
 pub(super) struct Texts {
@@ -119,19 +116,11 @@ impl Texts {
         ),
     };
 
-    /// Chooses by `?lang=`, or else by the first known language in `Accept-Language`.
     pub(super) fn for_request(uri: &Uri, headers: &HeaderMap) -> &'static Texts {
-        let asked = uri.query().into_iter().flat_map(|query| query.split('&'));
-        let accepted = headers.get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
-        let mut tags =
-            asked.filter_map(|pair| pair.strip_prefix("lang=")).chain(accepted.unwrap_or("").split(','));
-        let known = |tag: &str| {
-            let primary = tag.trim().split(['-', ';']).next()?;
-            [Texts::ENGLISH, Texts::FRENCH]
-                .into_iter()
-                .find(|texts| primary.eq_ignore_ascii_case(texts.language))
-        };
-        tags.find_map(known).unwrap_or(Texts::ENGLISH)
+        match language_of(uri, headers) {
+            Language::En => Texts::ENGLISH,
+            Language::Fr => Texts::FRENCH,
+        }
     }
 
     pub(super) fn outcome(&self, look: &Look, outcome: Outcome) -> Response {
@@ -162,24 +151,4 @@ impl Texts {
             .render()
         })
     }
-}
-
-fn respond(status: StatusCode, render: impl FnOnce(&str) -> askama::Result<String>) -> Response {
-    let mut random = [0; 16];
-    let nonce = getrandom::fill(&mut random).ok().map(|()| hex::encode(random));
-    let Some((html, nonce)) = nonce.and_then(|nonce| Some((render(&nonce).ok()?, nonce))) else {
-        return ApiError::Unexpected.into_response();
-    };
-    let policy = format!(
-        "default-src 'none'; img-src 'self' data:; media-src 'self'; style-src 'nonce-{nonce}'; \
-         form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
-    );
-    let headers = [
-        (header::CACHE_CONTROL, "no-store"),
-        (header::REFERRER_POLICY, "no-referrer"),
-        (header::X_FRAME_OPTIONS, "DENY"),
-        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        (header::CONTENT_SECURITY_POLICY, policy.as_str()),
-    ];
-    (status, headers, Html(html)).into_response()
 }

@@ -5,10 +5,12 @@
 //! before it in the log, in a way that is deterministic on all nodes.
 
 mod own;
+mod senders;
 mod signals;
 mod stored;
 
 pub use own::OwnClawback;
+pub use senders::{CopySender, Stranger};
 pub use signals::{DomainHash, Trigger};
 
 use super::audience::Audience::{self, Everybody};
@@ -16,10 +18,12 @@ use super::audience::{Customers, Reporters, note_customer};
 use super::duplicates::RecentCampaigns;
 use super::rows::Rows;
 use super::{Complaint, Limits, Scope};
+use crate::attribution::Variant;
 use crate::evidence::Bulk;
 use crate::sketch::{Campaigns, Checksums, Found};
 use estafette_record::{Decode, Encode, as_bytes};
 use foldhash::fast::RandomState;
+use senders::Senders;
 use signals::Signals;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
@@ -62,6 +66,8 @@ pub struct CampaignCopy {
     #[n(4)] pub source: Option<IpAddr>,
     /// The accounts whose copies are subject to clawback, each with the trigger that moves it.
     #[n(5)] pub movable: Vec<(u64, Trigger)>,
+    /// The sender, if the campaign is that of the text. It requires the cluster format of version 0.2.
+    #[n(6)] pub sender: Option<CopySender>,
 }
 
 /// A reference to an existing or a new campaign.
@@ -105,6 +111,7 @@ struct Count {
     #[cbor(n(9), with = "as_bytes")] unsuspected: Vec<(u64, [u8; 16])>,
     #[n(10)] signals: Signals,
     #[n(11)] customers: Option<Box<Customers>>,
+    #[n(12)] senders: Option<Box<Senders>>,
 }
 
 impl Count {
@@ -161,6 +168,29 @@ impl Count {
         self.is_complained_of(audience).then(|| self.signals.blamed(&self.spam_reporters)).flatten()
     }
 
+    /// Returns the variant of the text that is spam because several strangers have sent it.
+    fn spam_variant(&self, audience: Audience) -> Option<Variant> {
+        self.senders.as_ref()?.spam_variant(self.complaints(audience))
+    }
+
+    /// Returns a test of whether the trigger of a waiting copy has fired in the view of `audience`.
+    fn has_fired(&self, audience: Audience) -> impl Fn(&Trigger) -> bool + use<> {
+        let is_complained_of = self.is_complained_of(audience);
+        let has_bad_origin = self.signals.has_bad_origin();
+        let blamed = self.blamed(audience);
+        let spam_variant = self.spam_variant(audience);
+        move |trigger| match *trigger {
+            Trigger::Count => true,
+            Trigger::Origin => is_complained_of || has_bad_origin,
+            Trigger::Complaints => is_complained_of,
+            Trigger::ComplaintsAbout(domain) => blamed == Some(domain),
+            Trigger::Strangers(variant) => is_complained_of || spam_variant == Some(variant),
+            Trigger::OriginOrStrangers(variant) => {
+                is_complained_of || has_bad_origin || spam_variant == Some(variant)
+            }
+        }
+    }
+
     /// Keeps a delivered copy until its trigger fires, if there is room.
     fn keep(&mut self, account: u64, message: [u8; 16], trigger: Trigger) {
         let most = if self.signals.is_bulk { COPIES_MAX } else { RECIPIENTS_MAX };
@@ -169,7 +199,8 @@ impl Count {
             Trigger::Complaints if self.unsuspected.len() < RECIPIENTS_MAX => {
                 self.unsuspected.push((account, message));
             }
-            Trigger::Origin | Trigger::ComplaintsAbout(_) if self.signals.waiting.len() < RECIPIENTS_MAX => {
+            Trigger::Count | Trigger::Complaints => {}
+            _ if self.signals.waiting.len() < RECIPIENTS_MAX => {
                 self.signals.waiting.push((account, message, trigger));
             }
             _ => {}
@@ -177,19 +208,15 @@ impl Count {
     }
 
     /// Hands the copies whose trigger has fired to clawback.
-    fn fire_triggers(&mut self, has_bad_origin: bool) {
-        let is_complained_of = self.is_complained_of(Everybody);
-        let blamed = self.blamed(Everybody);
-        if !(has_bad_origin || is_complained_of) || self.copies.len() >= COPIES_MAX {
+    fn fire_triggers(&mut self) {
+        if self.copies.len() >= COPIES_MAX {
             return;
         }
-        if is_complained_of {
+        let has_fired = self.has_fired(Everybody);
+        if has_fired(&Trigger::Complaints) {
             self.copies.append(&mut self.unsuspected);
         }
-        let fired = self.signals.waiting.extract_if(.., |(.., trigger)| match trigger {
-            Trigger::ComplaintsAbout(domain) => blamed == Some(*domain),
-            _ => true,
-        });
+        let fired = self.signals.waiting.extract_if(.., |(.., trigger)| has_fired(trigger));
         self.copies.extend(fired.map(|(account, message, _)| (account, message)));
     }
 }
@@ -257,6 +284,7 @@ impl CampaignTable {
             blamed: count.blamed(audience),
             is_distributed: count.signals.is_distributed(),
             has_spamtrap_hit: count.signals.has_spamtrap_hit,
+            spam_variant: count.spam_variant(audience),
         };
         Some((campaign, bulk))
     }
@@ -303,6 +331,10 @@ impl CampaignTable {
         let since_ms = time_ms.saturating_sub(limits.bulk_window_ms);
         if count.recipients.len() + copy.accounts.len() > RECIPIENTS_MAX && count.first_ms < since_ms {
             count.recipients.retain(|_, last_ms| *last_ms >= since_ms);
+        }
+        if let Some(sender) = copy.sender {
+            let new = copy.accounts.iter().filter(|account| !count.recipients.contains_key(account)).count();
+            count.senders.get_or_insert_default().add(sender, copy.accounts.len(), new);
         }
         for account in &copy.accounts {
             if count.recipients.len() < RECIPIENTS_MAX || count.recipients.contains_key(account) {
@@ -369,12 +401,12 @@ impl CampaignTable {
         let is_bulk = !count.is_reported_ham(Everybody)
             && (count.is_unsettled()
                 || count.recipients_since(since_ms) >= count.threshold(Everybody, limits));
-        let has_bad_origin = count.signals.has_spamtrap_hit || count.signals.is_distributed();
+        let has_bad_origin = count.signals.has_bad_origin();
         let is_mostly_suspect = count.suspects.saturating_mul(2) >= count.messages;
         count.signals.is_bulk = is_bulk;
         count.is_spam_campaign = is_bulk && (count.is_spam_campaign || has_bad_origin || is_mostly_suspect);
         if is_bulk {
-            count.fire_triggers(has_bad_origin);
+            count.fire_triggers();
         }
         self.mark_changed(campaign);
     }

@@ -22,16 +22,10 @@ impl Count {
         {
             return Vec::new();
         }
-        let is_complained_of = self.is_complained_of(audience);
-        let has_bad_origin = self.signals.has_spamtrap_hit || self.signals.is_distributed();
-        let blamed = self.blamed(audience);
-        let has_fired = |trigger: &Trigger| match trigger {
-            Trigger::ComplaintsAbout(domain) => blamed == Some(*domain),
-            _ => is_complained_of || has_bad_origin,
-        };
+        let has_fired = self.has_fired(audience);
         // The clawback for everybody is already moving these.
         let mut due = if self.is_unsettled() { Vec::new() } else { self.copies.clone() };
-        if is_complained_of {
+        if has_fired(&Trigger::Complaints) {
             due.extend(&self.unsuspected);
         }
         let fired = self.signals.waiting.iter().filter(|(.., trigger)| has_fired(trigger));

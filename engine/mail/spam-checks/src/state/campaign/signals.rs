@@ -4,6 +4,7 @@
 //! Invariant: every collection is bounded, and ordered by the log alone.
 
 use super::{COMPLAINTS_MIN, REPORTERS_MAX};
+use crate::attribution::Variant;
 use estafette_record::{Decode, Encode, as_bytes};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -42,6 +43,11 @@ pub enum Trigger {
     #[n(2)] Complaints,
     /// The complaint rate is abnormal, and this domain sent the copies that were reported most.
     #[n(3)] ComplaintsAbout(#[n(0)] DomainHash),
+    /// Several senders without a history have sent this variant of the text, or the complaint rate is
+    /// abnormal. It requires the cluster format of version 0.2.
+    #[n(4)] Strangers(#[n(0)] Variant),
+    /// [`Trigger::Origin`] or [`Trigger::Strangers`]. It requires the same format.
+    #[n(5)] OriginOrStrangers(#[n(0)] Variant),
 }
 
 impl as_bytes::Plain for Trigger {}
@@ -105,6 +111,10 @@ impl Signals {
             }
         }
         networks.len() >= NETWORKS_MIN && networks.iter().all(|(_, sum)| *sum <= self.unauthenticated / 2)
+    }
+
+    pub(super) fn has_bad_origin(&self) -> bool {
+        self.has_spamtrap_hit || self.is_distributed()
     }
 
     /// Records a spam report. A domain that is known from an earlier call is kept.

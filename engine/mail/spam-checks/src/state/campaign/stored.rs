@@ -110,7 +110,9 @@ impl CampaignTable {
 impl Count {
     fn entries(&self) -> usize {
         let marks = self.ham_reporters.len() + self.spam_reporters.len();
-        self.recipients.len() + self.copies.len() + self.unsuspected.len() + marks + self.signals.entries()
+        let copies = self.copies.len() + self.unsuspected.len();
+        let senders = self.senders.as_ref().map_or(0, |senders| senders.entries());
+        self.recipients.len() + copies + marks + senders + self.signals.entries()
     }
 }
 
@@ -141,6 +143,7 @@ mod tests {
                 message: [0; 16],
                 is_suspect: true,
                 source: None,
+                sender: None,
                 movable: (0..=u64::from(mail % 3 * 2)).map(|account| (account, Trigger::Count)).collect(),
             })
         };

@@ -10,6 +10,7 @@ fn counted(account: u8, source: Option<&str>, trigger: Trigger) -> Event {
         is_suspect: false,
         source: source.map(|source| source.parse().unwrap()),
         movable: vec![(account.into(), trigger)],
+        sender: None,
     })
 }
 
@@ -48,6 +49,23 @@ fn a_spamtrap_hit_moves_the_unauthenticated_copies_of_its_client() {
     let mut bench = Bench::default();
     bench.apply([hit("192.0.2.1")].into_iter().chain(copies()).collect());
     assert_eq!(accounts_to_move(&bench), [1, 2, 3, 4, 5], "the hit came first");
+}
+
+#[test]
+fn strangers_with_one_text_have_their_copies_moved_and_no_others() {
+    let variant = crate::attribution::Variant::default();
+    let of_stranger = |account: u8| {
+        let Event::Counted(copy) = counted(account, None, Trigger::Strangers(variant)) else { panic!() };
+        let name = DomainHash::of(&format!("{}.example", account / 2));
+        let sender = CopySender::Stranger(Stranger { name, is_shared: false, variant, body: 0 });
+        Event::Counted(CampaignCopy { sender: Some(sender), ..copy })
+    };
+    let mut bench = Bench::default();
+    bench.apply((0..6).map(of_stranger).chain([counted(9, None, Trigger::Complaints)]).collect());
+    assert!(accounts_to_move(&bench).is_empty());
+    bench.state = bench.again();
+    bench.apply(vec![of_stranger(6)]);
+    assert_eq!(accounts_to_move(&bench), [0, 1, 2, 3, 4, 5, 6]);
 }
 
 #[test]
@@ -95,7 +113,12 @@ fn complaints_about_an_endless_campaign_lapse() {
 }
 
 fn ham(ham: u32) -> Vec<Event> {
-    vec![Event::Domain(DomainUpdate { domain: "shop.example".to_owned(), ham, complained: None })]
+    vec![Event::Domain(DomainUpdate {
+        domain: "shop.example".to_owned(),
+        ham,
+        complained: None,
+        basis: None,
+    })]
 }
 
 fn reputation(bench: &Bench, days: u64) -> Reputation {

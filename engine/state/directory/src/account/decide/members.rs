@@ -150,6 +150,7 @@ impl Draft<'_> {
             absent.remove(member);
         }
         let new: Vec<Destination> = add.iter().filter(|to| absent.contains(to)).cloned().collect();
+        self.admit_members(id, &new)?;
         self.directory.remove_destinations(customer, &mut group.members, &new);
         group.members.extend(new);
         if group.members.len() > MEMBERS_MAX {

@@ -136,6 +136,10 @@ health-domain-created-failed = Create the first domain to receive mail.
 health-host-names = The server’s own names are in the DNS.
 health-host-names-step = Publish the server’s names in the DNS
 health-host-names-failed = The address or the reverse DNS of a name of the server is missing or wrong. The operator publishes these records.
+health-provider-domain = The provider’s domain signs outgoing mail.
+health-provider-domain-failed = Mail leaves without the provider’s signature. Check that { $names } is the name of a proven domain on this server, and that dkim.sign is on.
+health-provider-key = The provider’s DKIM key is in the DNS.
+health-provider-key-failed = Receivers cannot verify the provider’s signature. Publish the DKIM record of { $names }.
 health-domains-moved = No live domain has moved to another server.
 health-domains-moved-failed = { $count ->
     [one] The MX records of { $names } have named another server for days, but your customers’ mail to it is still delivered here.

@@ -135,6 +135,10 @@ health-domain-created-failed = Créez le premier domaine pour recevoir du courri
 health-host-names = Les noms du serveur figurent dans le DNS.
 health-host-names-step = Publier les noms du serveur dans le DNS
 health-host-names-failed = L’adresse ou le DNS inverse d’un nom du serveur est absent ou incorrect. C’est l’opérateur qui publie ces enregistrements.
+health-provider-domain = Le domaine de l’hébergeur signe le courrier sortant.
+health-provider-domain-failed = Le courrier part sans la signature de l’hébergeur. Vérifiez que { $names } est le nom d’un domaine prouvé sur ce serveur, et que dkim.sign est activé.
+health-provider-key = La clé DKIM de l’hébergeur figure dans le DNS.
+health-provider-key-failed = Les destinataires ne peuvent pas vérifier la signature de l’hébergeur. Publiez l’enregistrement DKIM de { $names }.
 health-domains-moved = Aucun domaine en service n’est parti vers un autre serveur.
 health-domains-moved-failed = { $count ->
     [one] Les enregistrements MX de { $names } désignent un autre serveur depuis des jours, mais le courrier que vos clients lui envoient est encore distribué ici.

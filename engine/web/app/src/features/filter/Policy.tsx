@@ -7,6 +7,7 @@ import { Alert, Button, Card, confirm, Loaded, Page, Switch, Tabs, toast } from 
 import { useQuery } from '@tanstack/react-query';
 import { Checks } from './Checks';
 import { Classifier } from './Classifier';
+import { Decisions } from './Decisions';
 import { Explain } from './Explain';
 import { List } from './Lists';
 import { NoWarning } from './NoWarning';
@@ -117,6 +118,12 @@ export default function Policy() {
                   id: 'senders',
                   label: t('filter-tab-senders'),
                   content: <List kind="senders" {...props} />,
+                },
+                {
+                  id: 'decisions',
+                  hidden: !scope.account,
+                  label: t('filter-tab-decisions'),
+                  content: scope.account && <Decisions account={scope.account} />,
                 },
                 {
                   id: 'networks',

@@ -1,4 +1,5 @@
 import { api, batch, call, useGet, type Schemas } from '@/api';
+import { MailingList } from '@/features/aliases/MailingList';
 import { GroupPolicy } from '@/features/aliases/Policy';
 import { useT } from '@/i18n';
 import { Alert, Card, Checkbox, Form, ListField, Loaded, Page, Switch, useForm } from '@/ui';
@@ -24,6 +25,7 @@ const LIST_ERRORS = {
   'too-many': 'to',
   'unknown-destination': 'to',
   'unknown-recipient': 'to',
+  unsubscribed: 'to',
 } as const;
 
 export default function Forwarding() {
@@ -48,6 +50,7 @@ export default function Forwarding() {
                 </Card>
                 <Group stored={group} hasMailbox={account.services.mailbox} />
                 {account.services.group && <GroupPolicy account={account.username} />}
+                <MailingList account={account.username} isGroup={account.services.group} />
               </>
             )}
           </Loaded>

@@ -18,6 +18,7 @@ const CODED: Record<string, string> = {
   mode: 'filter-mode-',
   theme: 'theme-',
   writers: 'aliases-writers-',
+  cause: 'aliases-removed-',
   language: 'audit-value-',
   state: 'audit-value-',
   phase: 'migration-phase-',
