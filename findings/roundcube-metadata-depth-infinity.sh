@@ -8,7 +8,7 @@
 #
 # Needs Debian 12 with php-cli.
 set -euo pipefail
-version=1.6.5+dfsg-1+deb12u14
+version=1.6.5+dfsg-1+deb12u9
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"

@@ -16,7 +16,7 @@ READ_BYTES = 2**18
 # No message contains this tag, so a line that starts with it ends a response.
 TAG = b"q7Zx9"
 LAST_LINE_BYTES_MAX = 1024
-# The messages in one APPEND command (RFC 3502). Estafette accepts no more.
+# The messages in one APPEND command (RFC 3502). Estafette 0.1.0 accepts no more.
 APPENDED_AT_ONCE = 100
 
 

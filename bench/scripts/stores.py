@@ -183,7 +183,7 @@ def dovecot(folder, accounts, fsync, zstd=True, version=INSTALLED_DOVECOT):
             return probe.connect_ex(address("imap")) == 0
 
     ports = {name: free_port("127.0.0.1") for name in ("imap", "lmtp")}
-    (folder / "mail").mkdir(parents=True)
+    (folder / "mail").mkdir(parents=True, exist_ok=True)
     shutil.chown(folder / "mail", "mail", "mail")
     compression = version.compression_plugin if zstd else ""
     (folder / "conf").write_text(version.config.format(folder=folder, fsync=fsync, compression=compression, **ports))

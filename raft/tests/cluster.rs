@@ -332,10 +332,12 @@ async fn members_change_one_by_one_and_leadership_moves() {
     members.push(Member::start(&net, fourth, 4, false, change).await);
     members[2].group.reconfigure(Reconfiguration::AddLearner(NodeId(4))).await.unwrap();
     members[2].group.reconfigure(Reconfiguration::SetVoters([1, 2, 3, 4].map(NodeId).into())).await.unwrap();
-    assert_eq!(members[3].group.leader_status().await.unwrap().voter_ids().len(), 4);
+    // The three others are a majority without the fourth.
+    let group = members[3].group.clone();
+    until("the fourth knows the leader", || group.status().leader.is_some()).await;
+    assert_eq!(group.leader_status().await.unwrap().voter_ids().len(), 4);
     // Remove the first node, which may be the leader.
     members[3].group.reconfigure(Reconfiguration::TransferLeadership(NodeId(4))).await.unwrap();
-    let group = members[3].group.clone();
     until("the fourth leads", || group.status().is_leader).await;
     // The read barrier makes the follower learn of the new leader.
     members[2].group.read_barrier().await.unwrap();

@@ -71,6 +71,24 @@ test('only the authenticated organizer changes or cancels an event', async () =>
   await expect.poll(stored).toBe('');
 });
 
+test('a forged update is applied neither under an ambiguous name nor from an old card', async () => {
+  const { page, login, put, stored, arrive } = await reader();
+  const audit = (from: string, sequence: number) =>
+    event('Audit', from, 'PT1H', `SEQUENCE:${sequence}`, ...people(ANN, login.address));
+  await arrive('Early', { ...itip('REQUEST', audit('27T100000', 1)), dkim: undefined });
+  await page.getByRole('button', { name: 'Accept' }).waitFor();
+  await put('audit.ics', calendar(audit('26T100000', 0)));
+  await press(page, 'Accept');
+  await page.getByRole('button', { name: 'Update anyway…' }).waitFor();
+
+  const from = '%ff@example.net';
+  const organizer = `ORGANIZER;EMAIL=${ANN}:mailto:${from}`;
+  const ambiguous = audit('28T100000', 2).replace(/^ORGANIZER.*/m, organizer);
+  await arrive('Ambiguous', { ...itip('REQUEST', ambiguous), from });
+  await page.getByText(`Only the organizer, ${ANN}, can change`).waitFor();
+  expect(await stored()).toContain('20410326T100000');
+});
+
 test('an invitation to an alias or to a group is answered', async () => {
   const { page, login, stored, arrive } = await reader();
   const [alias, group] = [`desk@${site.domain}`, `crew@${site.domain}`];
@@ -174,4 +192,33 @@ test('the size of an invitation is limited by the server alone', async () => {
   });
   await page.reload();
   await page.getByText('is too large to be shown').waitFor();
+});
+
+test('the user confirms an answer, an update and a cancellation that are not authenticated', async () => {
+  const { page, login, put, stored, arrive } = await reader();
+  const unsigned = (subject: string, method: string, text: string) =>
+    arrive(subject, { ...itip(method, text), dkim: undefined });
+  const own = event('Own', '25T100000', 'PT1H', ...people(login.address, ANN));
+  await put('own.ics', calendar(own));
+  await unsigned('Answer', 'REPLY', own.replace('NEEDS-ACTION', 'DECLINED'));
+  await page.getByText(`could not verify that this answer came from ${ANN}`).waitFor();
+  await inspect(page, 'calendar-unverified-answer');
+  await press(page, 'Record anyway…');
+  await press(page, 'Record anyway');
+  await page.getByText('This answer is in your calendar.').waitFor();
+  expect(await stored()).toMatch(attendee(ANN, 'PARTSTAT=DECLINED'));
+
+  const audit = (from: string, sequence: number) =>
+    event('Audit', from, 'PT1H', `SEQUENCE:${sequence}`, ...people(ANN, login.address));
+  await put('audit.ics', calendar(audit('26T100000', 0)));
+  await unsigned('Moved', 'REQUEST', audit('27T100000', 1));
+  await press(page, 'Update anyway…');
+  await press(page, 'Update anyway');
+  await expect.poll(stored).toContain('20410327T100000');
+  await press(page, 'Undo');
+  await expect.poll(stored).toContain('20410326T100000');
+  await unsigned('Over', 'CANCEL', audit('26T100000', 2));
+  await press(page, 'Remove anyway…');
+  await press(page, 'Remove anyway');
+  await expect.poll(stored).not.toContain('Audit');
 });

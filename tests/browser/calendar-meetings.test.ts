@@ -1,9 +1,9 @@
 // Meetings among colleagues: answers, proposals and busy times.
 
 import { expect, test } from 'vitest';
-import { choose, closed, field, inspect, press, start, type Person } from './dav';
+import { addContact, choose, closed, field, inspect, press, start, type Person } from './dav';
 import { attendee, calendar, event, people, shown, WEEK } from './events';
-import { useSite, type Page } from './harness';
+import { screenshot, useSite, type Page } from './harness';
 import { newUser, openMessage } from './webmail';
 
 const site = useSite();
@@ -163,4 +163,35 @@ test('the busy times of a colleague lie over the calendar, and those of an outsi
   await inspect(page, 'calendar-colleague');
   await press(page, `Remove ${bo.login.address}`);
   await shown(page, 'Busy').waitFor({ state: 'detached' });
+});
+
+test('guests are chosen with the keys of the composer, and keep their names', async () => {
+  const { page, login, stored } = await colleague();
+  const cards = { Hélène: 'h.roy@example.net', Helmut: 'h.berg@example.net' };
+  for (const [name, email] of Object.entries(cards))
+    await addContact(page, login.username, name, `EMAIL:${email}`);
+  await page.reload();
+  await page.locator('.cal-grid [data-date="2041-03-25"][tabindex="0"]').press('Enter');
+  await field(page, 'Title').fill('Launch');
+  const guests = field(page, 'Guests');
+  const chips = () => page.getByRole('dialog').locator('.chips .chip').allInnerTexts();
+  await guests.pressSequentially('hel');
+  await page.getByRole('option', { name: 'Hélène', selected: true }).waitFor();
+  await guests.press('ArrowDown');
+  await screenshot(page, 'calendar-guests-offered');
+  await guests.press('Enter');
+  await guests.pressSequentially('hel');
+  await page.getByRole('option', { name: 'Hélène' }).click();
+  await guests.pressSequentially('Lee, Ann <ann@example.net>,wrong@example.net ');
+  await guests.press('Backspace');
+  expect(await chips()).toEqual(['Helmut', 'Hélène', 'Lee, Ann']);
+  await guests.pressSequentially('last@example.net');
+  await inspect(page, 'calendar-guests');
+  await press(page, 'Save');
+  await closed(page);
+  const text = await stored();
+  for (const [name, email] of Object.entries(cards))
+    expect(text).toMatch(attendee(email, `CN=${name}`));
+  expect(text).toMatch(attendee('last@example.net', 'NEEDS-ACTION'));
+  expect(text).not.toContain('wrong@');
 });

@@ -55,7 +55,7 @@ test('a file is imported, shown in each view, searched and exported', async () =
   await press(page, 'Month');
   await inspect(page, 'calendar-month');
   await press(page, 'Agenda');
-  await page.getByRole('searchbox').fill('room 2');
+  await page.getByRole('searchbox').fill('RÔOM 2');
   await expect
     .poll(() => page.locator('.cal-agenda button').allInnerTexts())
     .toEqual([expect.stringContaining('Design review')]);
@@ -169,7 +169,7 @@ test('an invitation is declined, and a later version of it updates the calendar'
     await openMessage(page, subject);
   };
   await arrive('First', '26T100000', 0);
-  await page.getByRole('link', { name: 'invite.ics' }).waitFor();
+  await page.locator('.wm-attachments').getByRole('link', { name: 'invite.ics' }).waitFor();
   await press(page, 'Accept');
   await expect.poll(stored).toContain('PARTSTAT=ACCEPTED');
   await arrive('Moved', '27T150000', 1);

@@ -1,12 +1,11 @@
 // Writing and sending in the webmail. The effects are checked over IMAP, and at a relay host.
 
-import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
-import { createInterface } from 'node:readline';
 import { pipeline } from 'node:stream';
 import { afterAll, describe, expect, test } from 'vitest';
 import { violations } from './checks';
 import { axe, changeView, overflow, screenshot, useSite, waitFor } from './harness';
+import { useRelay } from './relay';
 import type { Login, Page, Site } from './harness';
 import { append, callJmap, changeSettings, imap, message, newUser } from './webmail';
 import { openFolder, openMail, openMessage, row } from './webmail';
@@ -16,28 +15,9 @@ const PNG = Buffer.from(
   'base64',
 );
 
-/** The messages that the relay host has accepted. It refuses `gone@` and defers `busy@`. */
-const relayed: string[] = [];
-const relay = createServer((socket) => {
-  let data: string[] | undefined;
-  const reply = (text: string) => socket.write(`${text}\r\n`);
-  socket.on('error', () => undefined);
-  reply('220 relay.example.net');
-  const lines = createInterface({ input: socket, crlfDelay: Infinity });
-  lines.on('error', () => undefined);
-  lines.on('line', (line) => {
-    if (data && line !== '.') return void data.push(line);
-    if (data) relayed.push(data.join('\n'));
-    data = line === 'DATA' ? [] : undefined;
-    if (line.includes('<gone@')) reply('550 5.1.1 User unknown');
-    else if (line.includes('<busy@')) reply('452 4.2.2 Mailbox full');
-    else reply(data ? '354 Go on' : line === 'QUIT' ? '221 Bye' : '250 2.0.0 Ok');
-  });
-}).listen(0, '127.0.0.1');
-await once(relay, 'listening');
-afterAll(() => void relay.close());
+const { relay, relayed } = await useRelay();
 const settings = {
-  relay: { host: `127.0.0.1:${(relay.address() as AddressInfo).port}`, tls: 'none' },
+  relay,
   smtp: { max_message_size: '1MiB' },
 };
 
@@ -394,7 +374,7 @@ describe('one node', () => {
     await changeSettings(page, { undoSeconds: 0 });
     await page.locator('[name=to]:focus').waitFor();
     await page.keyboard.type(bob.address.replace(/@.*/, '@'));
-    await page.locator('.suggestions').getByText(bob.address).first().waitFor();
+    await page.getByRole('listbox').getByText(bob.address).first().waitFor();
     await axe(page);
     await screenshot(page, 'compose-completion');
     await page.keyboard.press('Enter');

@@ -3,8 +3,10 @@
 import { TOTP } from 'otpauth';
 import { expect, test } from 'vitest';
 import { axe, screenshot, useSite, type Login, type Page } from './harness';
+import { useRelay } from './relay';
 
-const site = useSite();
+const { relay } = await useRelay();
+const site = useSite({ settings: { relay } });
 const PHRASE = 'violet otter on a ladder';
 
 const press = (page: Page, name: string) =>
@@ -108,6 +110,37 @@ test('an administrator invites an owner, who later recovers a forgotten password
   await sees(page, 'Your password is set');
   expect(await site.messages({ ...ann, password: `${PHRASE} again` })).toEqual([]);
   await expect(site.messages({ ...ann, password: PHRASE })).rejects.toThrow();
+});
+
+test('an invitation that bounces shows on the account and in the list, and is sent again', async () => {
+  const ivy = await site.createAccount(`ivy@${site.domain}`, { password: null });
+  const page = await site.signIn('administrator', security(ivy));
+  await press(page, 'New password');
+  await fill(page, 'Send the invitation to', 'gone@example.net');
+  await press(page, 'Create the invitation');
+  await press(page, 'Done');
+  await sees(page, 'The invitation could not be delivered to gone@example.net');
+  await sees(page, '550 5.1.1 User unknown');
+  expect(await page.getByText('Sent to').count()).toBe(0);
+  await check(page, 'bounced');
+  const options = { language: 'fr', phone: true } as const;
+  const phone = await site.signIn('administrator', security(ivy), options);
+  await sees(phone, 'L’invitation n’a pas pu être remise');
+  await check(phone, 'bounced-fr');
+
+  await page.goto(`/domains/${site.domain}/accounts`);
+  await sees(page, 'Invitation failed');
+  await sees(page, 'Check its spelling.');
+  await check(page, 'bounced-list');
+  await press(page, 'Send again');
+  const address = page.getByLabel('Send the invitation to');
+  expect(await address.inputValue()).toBe('gone@example.net');
+  await address.fill('ivy@example.net');
+  await check(page, 'send-again');
+  await press(page, 'Send');
+  await page.getByText('Invitation failed').waitFor({ state: 'detached' });
+  await page.goto(security(ivy));
+  await sees(page, 'Sent to ivy@example.net');
 });
 
 test('an owner secures the account, and mail apps then need an app password', async () => {

@@ -40,6 +40,28 @@ export async function start(
   return { login, page, put, stored };
 }
 
+/** Stores a card in the default address book of the user who is signed in. */
+export const addContact = (page: Page, username: string, name: string, ...lines: string[]) =>
+  page.evaluate(
+    async ({ href, body }) => {
+      const headers = { 'X-Requested-With': 'estafette', 'Content-Type': 'text/vcard' };
+      const response = await fetch(href, { method: 'PUT', body, headers });
+      if (!response.ok) throw new Error(await response.text());
+    },
+    {
+      href: `/dav/addressbooks/${username}/default/${encodeURIComponent(name)}.vcf`,
+      body: [
+        'BEGIN:VCARD',
+        'VERSION:3.0',
+        `UID:${name}`,
+        `FN:${name}`,
+        ...lines,
+        'END:VCARD',
+        '',
+      ].join('\r\n'),
+    },
+  );
+
 export type Person = Awaited<ReturnType<typeof start>>;
 
 /** Shares the default collection. `lr` allows reading, and `lrswikxte` also writing. */

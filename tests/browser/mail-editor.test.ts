@@ -518,3 +518,177 @@ test.each([true, false])('a reopened forward makes a template (HTML: %s)', async
     ['own.bin'],
   ]);
 });
+
+/** Closes the composer, and continues its draft from the server. */
+async function reopen(page: Page, subject: string) {
+  await press(page, 'Save and close');
+  await page.locator('.composer').waitFor({ state: 'detached' });
+  await page.reload();
+  await openFolder(page, 'Drafts');
+  await row(page, subject).click();
+  await editor(page).waitFor();
+}
+
+const pick = async (page: Page, tool: string, choice: string) => {
+  await press(page, tool);
+  await press(page, choice);
+};
+const cells = (page: Page) =>
+  editor(page)
+    .locator('tr')
+    .evaluateAll((rows) =>
+      rows.map((one) => [...one.children].map((cell) => cell.textContent).join('|')),
+    );
+
+test('a photo is sent with a width, which can be chosen', async () => {
+  const { bob, page } = await start();
+  const photo = await page.evaluate(() => {
+    const canvas = Object.assign(document.createElement('canvas'), { width: 3000, height: 2000 });
+    const context = canvas.getContext('2d') as CanvasRenderingContext2D;
+    context.fillStyle = 'teal';
+    context.fillRect(0, 0, 3000, 2000);
+    return canvas.toDataURL('image/jpeg');
+  });
+  const buffer = Buffer.from(photo.split(',')[1], 'base64');
+  const widths = () =>
+    editor(page)
+      .locator('img')
+      .evaluateAll((all) => all.map((one) => one.getAttribute('width')));
+  await write(page, 'Photo');
+  const picker = page.locator('.composer input[accept="image/*"]');
+  await picker.setInputFiles([{ name: 'photo.jpg', mimeType: 'image/jpeg', buffer }, LOGO]);
+  await page.keyboard.press('Enter');
+  await paste(page, 'text/html', `<img src="${photo}">`);
+  await expect.poll(widths).toEqual(['600', '1', '600']);
+  await editor(page).locator('img').first().click();
+  await press(page, 'Original');
+  await expect.poll(widths).toEqual(['3000', '1', '600']);
+  await press(page, 'Small');
+  await inspect(page, 'mail-image-size');
+  await editor(page).press('Control+z');
+  await expect.poll(widths).toEqual(['3000', '1', '600']);
+  await editor(page).locator('img').first().click();
+  await press(page, 'Medium');
+  await reopen(page, 'Photo');
+  const { html } = await send(page, bob, 'Photo');
+  expect(html.match(/ width="\d+"/g)).toEqual([' width="400"', ' width="1"', ' width="600"']);
+  expect(html).toContain('height: auto');
+});
+
+test('a heading, a size, a centred line and a table survive saving and sending', async () => {
+  const { bob, page } = await start();
+  const { keyboard } = page;
+  await write(page, 'Offer');
+  await pick(page, 'Text size and headings', 'Heading');
+  await keyboard.type('Our offer\n');
+  await pick(page, 'Alignment', 'Centre');
+  await keyboard.type('Valid in ');
+  await pick(page, 'Text size and headings', 'Large');
+  await keyboard.type('May');
+  await press(page, 'Insert a table');
+  await keyboard.type('Item');
+  for (const text of ['Count', 'Price', 'Crates', '10', '250', 'Tax']) {
+    await keyboard.press('Tab');
+    await keyboard.type(text);
+  }
+  await press(page, 'Change the table');
+  await inspect(page, 'mail-table');
+  await press(page, 'Delete the row');
+  await reopen(page, 'Offer');
+  await editor(page).getByText('May').click();
+  await keyboard.press('Home');
+  await keyboard.press('Shift+End');
+  await pick(page, 'Text size and headings', 'Normal');
+  expect(await editor(page).locator('.size').filter({ hasText: 'May' }).count()).toBe(0);
+  await keyboard.press('Control+z');
+  await editor(page).getByText('250').click();
+  await keyboard.press('End');
+  await keyboard.type(' €');
+  await inspect(page, 'mail-offer');
+
+  const { text, html } = await send(page, bob, 'Offer');
+  expect(text).toContain(
+    'Our offer\n\nValid in May\nItem   | Count | Price\nCrates | 10    | 250 €',
+  );
+  const shown = await render(html);
+  const style = (words: string, name: string) =>
+    shown
+      .getByText(words)
+      .last()
+      .evaluate(
+        (one, property) => getComputedStyle(one.closest('td') ?? one).getPropertyValue(property),
+        name,
+      );
+  expect(await style('Our offer', 'font-size')).toBe('24px');
+  expect(await style('Valid in', 'text-align')).toBe('center');
+  expect(await style('May', 'font-size')).toBe('18px');
+  expect(await style('Crates', 'border-top-style')).toBe('solid');
+  expect(await style('Crates', 'padding-left')).toBe('8px');
+
+  const reader = await openMail(site, bob);
+  const frame = (await openMessage(reader, 'Offer')).frameLocator('iframe');
+  await frame.getByRole('cell', { name: 'Crates' }).waitFor();
+  await screenshot(reader, 'mail-offer-received');
+});
+
+test('a quoted table in a cell does not split the table around it', async () => {
+  const { page } = await start();
+  await write(page, 'Nested');
+  await press(page, 'Insert a table');
+  await page.keyboard.press('Control+]');
+  await paste(page, 'text/html', '<table><tr><td>one<td>two</table>');
+  await editor(page).getByText('two').click();
+  await page.keyboard.press('Control+]');
+  expect(await editor(page).locator('table[border]').count()).toBe(1);
+});
+
+test('no key, list or pasted text breaks a table apart', async () => {
+  const { page } = await start();
+  const { keyboard } = page;
+  await write(page, 'Table');
+  await press(page, 'Insert a table');
+  await keyboard.type('a');
+  await keyboard.press('Delete');
+  await keyboard.press('Tab');
+  await keyboard.type('b\nx');
+  for (let count = 0; count < 5; count++) await keyboard.press('Backspace');
+  expect(await cells(page)).toEqual(['a||', '||', '||']);
+  await paste(page, 'text/html', '<p>c</p><p>d</p>');
+  await press(page, 'Bulleted list');
+  await keyboard.type('\ne');
+  expect(await cells(page)).toEqual(['a|cde|', '||', '||']);
+  expect(await editor(page).locator('td li').count()).toBe(2);
+  await pick(page, 'Change the table', 'Add a column before');
+  await keyboard.type('f');
+  await pick(page, 'Change the table', 'Add a row above');
+  await keyboard.type('g');
+  await pick(page, 'Change the table', 'Delete the column');
+  expect(await cells(page)).toEqual(['||', 'f|cde|', '||', '||']);
+  await keyboard.press('Control+z');
+  expect(await cells(page)).toEqual(['g|||', 'a|f|cde|', '|||', '|||']);
+
+  await editor(page)
+    .locator('tr')
+    .nth(1)
+    .evaluate(({ children: [first, second] }) => {
+      getSelection()?.setBaseAndExtent(first, 0, second, 1);
+    });
+  await keyboard.type('h');
+  await keyboard.press('Control+End');
+  await keyboard.press('Backspace');
+  await keyboard.type('i');
+  expect(await cells(page)).toEqual(['g|||', 'h||cde|', '|||', '|||i']);
+  await keyboard.press('Tab');
+  expect(await page.locator('.editor:focus').count()).toBe(0);
+  await pick(page, 'Change the table', 'Delete the table');
+  expect(await editor(page).locator('table').count()).toBe(0);
+
+  // The cells of a spreadsheet hold bare text.
+  await keyboard.type('Sums\n');
+  await paste(page, 'text/html', '<p>Below</p><table><tr><td>one<td>two<td>three</table>');
+  await editor(page).getByText('two').click();
+  await keyboard.press('End');
+  for (let count = 0; count < 4; count++) await keyboard.press('Backspace');
+  await paste(page, 'text/plain', 'j\nk');
+  expect(await cells(page)).toEqual(['one|jk|three']);
+});

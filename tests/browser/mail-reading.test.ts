@@ -203,15 +203,16 @@ describe('one node', () => {
     ]);
     const page = await openMail(site, login);
     await openMessage(page, 'Files');
-    await page.getByRole('button', { name: /^inner\.eml/ }).click();
+    const list = page.locator('.wm-attachments');
+    await list.getByRole('button', { name: /^inner\.eml/ }).click();
     await page.locator('.wm-attached').getByText('Inner text').waitFor();
     await axe(page);
     await screenshot(page, 'mail-attachments');
-    await page.getByRole('button', { name: /^photo\.png/ }).click();
+    await list.getByRole('button', { name: /^photo\.png/ }).click();
     const preview = page.getByRole('dialog').getByRole('img', { name: 'photo.png' });
     await expect.poll(() => preview.evaluate((one: HTMLImageElement) => one.naturalWidth)).toBe(1);
     await page.keyboard.press('Escape');
-    const pdf = await page.locator('a[download="paper.pdf"]').getAttribute('href');
+    const pdf = await list.locator('a[download="paper.pdf"]').getAttribute('href');
     const shown = (await page.request.get(`${pdf}&preview=pdf`)).headers();
     expect(shown).toMatchObject({
       'content-disposition': 'inline',
@@ -239,7 +240,7 @@ describe('one node', () => {
     await openMessage(page, 'Outlook');
     await page.locator('.wm-body').getByText('Packed text').waitFor();
     const file = await downloaded(page, () =>
-      page.getByRole('link', { name: /^résumé\.txt/ }).click(),
+      page.getByRole('link', { name: 'Download résumé.txt' }).click(),
     );
     expect(readFileSync(file, 'utf8')).toBe('Packed file');
   });
@@ -307,7 +308,9 @@ describe('one node', () => {
     await site.api('PATCH', `/accounts/${login.username}/filter`, { threshold: 20 });
     const list = (subject: string, url: string) =>
       [
-        `List-Unsubscribe: <${url}/leave?id=7>\r\nList-Unsubscribe-Post: List-Unsubscribe=One-Click`,
+        // Many senders write the field as an encoded word.
+        `List-Unsubscribe: =?us-ascii?B?${btoa(`<${url}/leave?id=7>`)}?=`,
+        'List-Unsubscribe-Post: List-Unsubscribe=One-Click',
         `From: news@example.net\r\nSubject: ${subject}\r\n\r\nNews.\r\n`,
       ].join('\r\n');
     const headerFieldNames = 'from:subject:list-unsubscribe:list-unsubscribe-post';

@@ -72,7 +72,7 @@ test.each(VIEWS)(
     const opened = await openMessage(page, 'Budget');
     await opened.locator('.invitation').getByText(/2031/).waitFor();
     await opened.frameLocator('iframe').getByText('Bring the figures.').waitFor();
-    await opened.getByRole('button', { name: /^Book a room\.eml/ }).click();
+    await opened.getByRole('button', { name: 'Book a room.eml', exact: true }).click();
     for (const text of ['Bo Roe', 'Ten seats', /Outlook task|tâche Outlook/])
       await opened.locator('.wm-attached').getByText(text).waitFor();
     await axe(page);

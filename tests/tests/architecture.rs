@@ -15,10 +15,12 @@ const MAIN_LINES_MAX: usize = 5_000;
 const EDGES: &[(&str, &str)] = &[
     // protocols
     ("boxed", ""),
-    ("dav", ""),
+    ("fold", ""),
+    ("dav", "fold"),
+    ("file-text", ""),
     ("machine", ""),
     ("metrics", ""),
-    ("mime", ""),
+    ("mime", "fold"),
     ("dkim", "mime"),
     ("message", "mime"),
     ("proxy", ""),
@@ -28,7 +30,7 @@ const EDGES: &[(&str, &str)] = &[
     ("sieve", "mime"),
     ("srs", ""),
     ("types", "record"),
-    ("imap", "machine mime record sasl types"),
+    ("imap", "fold machine mime record sasl types"),
     ("mailfile", "imap mime types"),
     ("pop3", "machine mime sasl types"),
     ("smtp", "machine sasl types"),
@@ -51,12 +53,12 @@ const EDGES: &[(&str, &str)] = &[
     ("dns-update", "egress types"),
     ("s3", "egress types"),
     // engine/state
-    ("directory", "model raft record sieve storage types"),
-    ("directory-index", "directory model types"),
+    ("directory", "fold model raft record sieve storage types"),
+    ("directory-index", "directory fold model types"),
     ("mailbox", "mime model record storage types"),
-    ("message-log", "model record storage types"),
-    ("queue", "mailbox model raft record smtp storage types"),
-    ("search-index", "mailbox message metrics mime record storage types"),
+    ("message-log", "fold model record storage types"),
+    ("queue", "fold mailbox model raft record smtp storage types"),
+    ("search-index", "fold mailbox message metrics mime record storage types"),
     ("tickets", "model record storage types"),
     // engine/cluster
     ("node", "directory mesh metrics model raft record storage types watchdog"),
@@ -72,7 +74,10 @@ const EDGES: &[(&str, &str)] = &[
     ("settings", "api-types directory node types"),
     // engine/hosting
     ("acme", "api-types directory dns-update egress metrics node reactor types"),
-    ("auth", "directory egress mailbox mailstore metrics model node raft reactor record sasl storage types"),
+    (
+        "auth",
+        "directory egress fold mailbox mailstore metrics model node raft reactor record sasl storage types",
+    ),
     (
         "backup",
         "api-types directory egress mailbox mailstore message metrics node queue raft record s3 storage \
@@ -84,6 +89,7 @@ const EDGES: &[(&str, &str)] = &[
         storage types watchdog",
     ),
     ("domain-setup", "api-types directory egress model types"),
+    ("extraction", "file-text mailbox mailstore message metrics mime node record storage types watchdog"),
     ("import-export", "directory egress imap mailbox mailfile mailstore model node storage types"),
     ("listings", "directory directory-index mailbox mailstore node types"),
     ("webhooks", "directory egress metrics node storage"),
@@ -133,8 +139,8 @@ const EDGES: &[(&str, &str)] = &[
     ),
     (
         "jmap-server",
-        "auth delivery directory egress http-proxy jmap mailbox mailstore message message-log metrics mime \
-        model node raft reactor record smtp-server storage types",
+        "auth delivery directory egress fold http-proxy jmap mailbox mailstore message message-log metrics \
+        mime model node raft reactor record smtp-server storage types",
     ),
     // engine/admin
     ("erasure", "auth backup cold-tier directory dmarc-tlsrpt mailstore node raft spam-filter types"),
@@ -149,20 +155,20 @@ const EDGES: &[(&str, &str)] = &[
     (
         "api",
         "acme api-types auth backup cold-tier controller dav-server delivery directory directory-index \
-        dmarc-tlsrpt dns-publisher dns-update domain-setup egress erasure health http-proxy import-export \
-        jmap-server listings mailbox mailfile mailstore message-log metrics mime model monitoring node \
-        outbound proxy queue raft reactor record sending-limits settings sieve smtp spam-checks spam-filter \
-        storage tickets types watchdog web webhooks",
+        dmarc-tlsrpt dns-publisher dns-update domain-setup egress erasure fold health http-proxy \
+        import-export jmap-server listings mailbox mailfile mailstore message-log metrics mime model \
+        monitoring node outbound proxy queue raft reactor record sending-limits settings sieve smtp \
+        spam-checks spam-filter storage tickets types watchdog web webhooks",
     ),
     ("cli", "api-types mailfile sieve types"),
     // engine/main
     (
         "main",
         "acme api api-types auth backup cli cold-tier controller dav-server delivery directory dmarc-tlsrpt \
-        dns-publisher dns-update domain-setup egress erasure health imap-pop3 import-export jmap-server \
-        listings mailbox mailstore mesh message-log metrics monitoring node outbound queue raft reactor \
-        search-index sending-limits settings smtp-server spam-checks spam-filter storage types watchdog \
-        webhooks",
+        dns-publisher dns-update domain-setup egress erasure extraction health imap-pop3 import-export \
+        jmap-server listings mailbox mailstore mesh message-log metrics monitoring node outbound queue raft \
+        reactor search-index sending-limits settings smtp-server spam-checks spam-filter storage types \
+        watchdog webhooks",
     ),
 ];
 

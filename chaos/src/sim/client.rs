@@ -195,7 +195,7 @@ impl Client {
         let size = bytes.len() as u64;
         // Few distinct links, so that most messages join a thread and some cite two.
         let links = hash.0.iter().take(2).map(|byte| u64::from(byte % 64)).collect::<Vec<_>>().into();
-        NewMessage { flags, internal_date_ms: None, size, blob: hash, links }
+        NewMessage { flags, internal_date_ms: None, size, blob: hash, links, has_files: None }
     }
 
     /// Delivers a message, retrying with the same delivery ID until it is acknowledged.

@@ -82,7 +82,8 @@ serviceMonitor:
   interval: 15s
   labels: {}
 
-# The resources of the server's container.
+# The resources of the server's container. A limit on memory must leave 512 MiB for each process that
+# extracts the text of attachments: one for every four processors, at least 2 and at most 8.
 resources:
   requests:
     cpu: 500m

@@ -42,6 +42,7 @@ pub(crate) fn start(services: &Arc<Services>, config: &Config, jobs: &mut Jobs) 
     services.eraser().start(jobs);
     services.backups.start(jobs);
     services.cold_tier.start(jobs);
+    services.extractor.start(jobs);
     estafette_webhooks::start(peers, mail.store(), &services.net, jobs);
     let backups = Arc::clone(&services.backups);
     mail.start(Arc::new(move || backups.is_reading()), jobs);

@@ -25,6 +25,10 @@ mod systemd;
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> std::process::ExitCode {
+    // The process for a hostile file confines itself before it does anything else.
+    if std::env::args_os().skip(1).eq([estafette_extraction::CHILD_COMMAND]) {
+        return estafette_extraction::run_child();
+    }
     // This is the only place where the server activates failpoints (decision 082).
     #[cfg(feature = "failpoints")]
     let _scenario = fail::FailScenario::setup();

@@ -60,6 +60,7 @@ pub(crate) struct Services {
     pub(crate) sign_ins: Arc<estafette_auth::SignIns>,
     pub(crate) backups: Arc<estafette_backup::Backups>,
     pub(crate) cold_tier: Arc<ColdTier>,
+    pub(crate) extractor: Arc<estafette_extraction::Extractor>,
     pub(crate) keyring: Arc<Keyring>,
     pub(crate) spam_filter: Arc<SpamFilter>,
     pub(crate) feedback: Arc<FeedbackQueue>,
@@ -119,6 +120,7 @@ impl Services {
         self.spam_filter.reload(config.filter.clone());
         self.reports.reload(config.reports.clone());
         self.dav.reload(config.dav.clone());
+        self.extractor.reload(&config.extraction);
         self.backups.reload(&config.backup);
         self.keyring.reload(config.dkim.clone(), config.dns_update.delegation().is_some());
         self.publisher.reload(&config.dns_update);
@@ -337,6 +339,7 @@ pub(crate) fn construct(
         publisher: Publisher::new(&config.dns_update, Arc::clone(&peers), Arc::clone(&records)),
         backups: estafette_backup::Backups::new(&config.backup, data, &mail, &net),
         cold_tier: ColdTier::new(&config.cold_tier, &mail, cold_reader),
+        extractor: estafette_extraction::Extractor::new(&config.extraction, &mail),
         key_rotation: KeyRotation::new(&peers, &config.secrets, data),
         keyring: Arc::clone(&records.keyring),
         shaper: Arc::clone(&records.shaper),

@@ -41,6 +41,13 @@ impl Extent {
         Extent { kind, range: calendar.bounds(), season: season(calendar) }
     }
 
+    /// The extent of an event that lasts one day in each year, from the day that begins at `start` on.
+    pub(crate) fn of_anniversary(start: i64) -> Extent {
+        let season = TimeRange { start: start - DRIFT, end: start + DAY + DRIFT };
+        let range = TimeRange { start: season.start, ..TimeRange::ALL };
+        Extent { kind: Some("VEVENT"), range, season: Some(season) }
+    }
+
     /// The second letter of the type, and two or four times of eight bytes each.
     pub fn to_bytes(self) -> Vec<u8> {
         let times =

@@ -13,6 +13,8 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use unicode_normalization::UnicodeNormalization;
 
+/// The collation that ignores accents, as the other searches do. Its name is a vendor's (RFC 4790 §3.1).
+pub const SEARCH_COLLATION: &str = "vnd-estafette;search";
 /// The maximum number of elements in a filter.
 const ELEMENTS_MAX: usize = 200;
 /// The bytes of a value whose comparison costs one step of a [`Budget`].
@@ -92,6 +94,7 @@ impl TextMatch {
             "i;octet" => str::to_owned,
             "i;ascii-casemap" => str::to_ascii_uppercase,
             "i;unicode-casemap" => |text| text.to_uppercase().nfkd().collect(),
+            SEARCH_COLLATION => |text| estafette_fold::fold(text).into_owned(),
             _ => return Err(Condition(403, namespace, "supported-collation").failed("unknown collation")),
         };
         let compare: fn(&str, &str) -> bool = match element.attribute("match-type").unwrap_or("contains") {

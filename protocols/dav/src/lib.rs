@@ -17,6 +17,7 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod birthday;
 mod calendar;
 pub mod card;
 mod content;
@@ -41,12 +42,13 @@ mod time;
 pub mod xml;
 mod zone;
 
+pub use birthday::Birthday;
 pub use calendar::{COMPONENTS, Calendar, INSTANCES_MAX, free_busy};
 pub use content::{Component, Property};
 pub use error::{Condition, Error};
 pub use extent::Extent;
 pub use file::CalendarFile;
-pub use filter::{CalendarFilter, CardFilter};
+pub use filter::{CalendarFilter, CardFilter, SEARCH_COLLATION};
 pub use principal::PrincipalSearch;
 pub use time::{TimeRange, http_date};
 pub use zone::Zone;

@@ -3,8 +3,6 @@
 
 use crate::Error;
 use crate::xml::{CALDAV, CALENDAR_SERVER, DAV, Element};
-use unicode_normalization::UnicodeNormalization;
-use unicode_normalization::char::is_combining_mark;
 
 /// The most texts that one search looks for.
 const TERMS_MAX: usize = 16;
@@ -33,7 +31,7 @@ pub struct PrincipalSearch {
 }
 
 fn fold(text: &str) -> String {
-    text.trim().to_lowercase().nfkd().filter(|one| !is_combining_mark(*one)).collect()
+    estafette_fold::fold(text.trim()).into_owned()
 }
 
 fn term(search: &Element) -> Option<Term> {

@@ -221,7 +221,7 @@ impl<'a> Timeline<'a> {
     }
 
     /// Visits the start, the RDATEs, and the instances of the rules that begin in a wall-clock window.
-    fn series(
+    pub(crate) fn series(
         &self,
         master: Instance<'a>,
         window: &std::ops::RangeInclusive<i64>,

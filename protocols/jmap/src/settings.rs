@@ -65,6 +65,7 @@ pub fn defaults() -> Object {
         "remoteContentSenders": [], "labels": [], "notifications": false, "emptyTrashAtSignOut": false,
         "composeHtml": true, "shortcuts": true, "closedFolders": [], "calendarView": null,
         "hiddenCalendars": [], "fixedWidth": false, "savedSearches": [], "paneSizes": {},
+        "remoteContent": "ask",
     }))
 }
 
@@ -83,6 +84,10 @@ pub fn check(name: &str, value: &Value) -> Result<(), Error> {
         }
         "markReadSeconds" => (is_delay || value.is_null(), format!("0 to {DELAY_MAX_SECONDS}, or null")),
         "undoSeconds" => (is_delay, format!("0 to {DELAY_MAX_SECONDS}")),
+        "remoteContent" => (
+            matches!(value.as_str(), Some("ask" | "contacts" | "always")),
+            "ask, contacts or always".to_owned(),
+        ),
         "remoteContentSenders" => (
             is_list(SENDERS_MAX, |item| item.as_str().is_some_and(|text| Address::parse(text).is_ok())),
             format!("at most {SENDERS_MAX} addresses"),

@@ -62,20 +62,14 @@ impl Get {
         response
     }
 
-    /// Answers the call from all objects of a type, which have the properties `known`.
+    /// Answers the call from all objects of a type.
+    ///
+    /// Unknown properties are left out, although RFC 8620 §5.1 makes them an error. Clients ask for the
+    /// extensions of other servers, and the response shows that they are absent.
     ///
     /// # Errors
-    /// `invalidArguments` for an unknown property; `requestTooLarge`.
-    pub fn among(
-        self,
-        all: Vec<Object>,
-        known: &[&str],
-        state: &str,
-        budget: &Budget,
-    ) -> Result<Object, Error> {
-        if let Some(name) = self.properties.iter().flatten().find(|name| !known.contains(&name.as_str())) {
-            return Err(Error::argument("properties", format!("{name} is unknown")));
-        }
+    /// `requestTooLarge`.
+    pub fn among(self, all: Vec<Object>, state: &str, budget: &Budget) -> Result<Object, Error> {
         let id = |one: &Object| one.get("id").and_then(Value::as_str).unwrap_or_default().to_owned();
         let ids = self.ids.unwrap_or_else(|| all.iter().map(id).collect());
         let mut all: BTreeMap<String, Object> = all.into_iter().map(|one| (id(&one), one)).collect();

@@ -182,7 +182,9 @@ fn header_fields_have_their_parsed_forms() {
         "sentAt": "1997-11-21T09:55:06-06:00", "references": ["a@x", "b@x"], "inReplyTo": null, "cc": null,
     });
     assert_eq!(read(message, json!({"properties": properties})), expected);
-    assert!(Shape::parse(&mut arguments(json!({})), Some(vec!["header:From:asDate".into()]), true).is_err());
+    assert!(
+        Shape::parse(&mut arguments(json!({})), Some(vec!["header:From:asNumber".into()]), true).is_err()
+    );
 }
 
 /// The tree of the example in RFC 8621 §4.1.4.

@@ -6,6 +6,10 @@
 //!
 //! Every byte is examined a bounded number of times, and at most [`FRAMES_MAX`] elements are open.
 
+mod lines;
+
+pub(crate) use lines::first_lines;
+
 use crate::entities;
 use crate::link::{self, Link, LinkKind};
 use memchr::{memchr, memchr_iter, memchr3, memmem};
@@ -174,21 +178,13 @@ struct Reader<'a, 'l> {
     is_seen: bool,
     /// Whether the rest of the input is known to lack `'` or `"`. This keeps the search linear.
     no_quote: [bool; 2],
+    /// If present, it gets the text instead of `page`.
+    lines: Option<lines::Lines>,
 }
 
 /// Renders a document and appends its links to `links`.
 pub(crate) fn read(html: &str, links: &mut Vec<Link>) -> Rendered {
-    let mut reader = Reader {
-        html,
-        at: 0,
-        page: Rendered::default(),
-        links,
-        open_link: None,
-        frames: Vec::new(),
-        tables: 0,
-        is_seen: true,
-        no_quote: [false; 2],
-    };
+    let mut reader = Reader::new(html, links);
     reader.page.visible.reserve(html.len() / 2);
     while reader.step() {}
     reader.end_link();
@@ -213,7 +209,22 @@ fn squeeze(text: &mut String) {
     });
 }
 
-impl<'a> Reader<'a, '_> {
+impl<'a, 'l> Reader<'a, 'l> {
+    fn new(html: &'a str, links: &'l mut Vec<Link>) -> Self {
+        Reader {
+            html,
+            at: 0,
+            page: Rendered::default(),
+            links,
+            open_link: None,
+            frames: Vec::new(),
+            tables: 0,
+            is_seen: true,
+            no_quote: [false; 2],
+            lines: None,
+        }
+    }
+
     fn rest(&self) -> &'a str {
         self.html.get(self.at..).unwrap_or_default()
     }
@@ -292,6 +303,9 @@ impl<'a> Reader<'a, '_> {
         if text.is_empty() {
             return;
         }
+        if let Some(lines) = &mut self.lines {
+            return lines.text(text, self.is_seen);
+        }
         if !self.is_seen {
             let letters = htmlize::unescape(text).chars().filter(|c| c.is_alphanumeric()).count();
             self.page.stats.hidden_letters += letters;
@@ -308,6 +322,9 @@ impl<'a> Reader<'a, '_> {
 
     fn start_tag(&mut self, tag: &str) {
         let (name, rest) = name_of(tag);
+        if let Some(lines) = &mut self.lines {
+            lines.start_tag(name, rest);
+        }
         if BLOCKS.contains(&name) {
             self.page.visible.push('\n');
         }
@@ -385,6 +402,9 @@ impl<'a> Reader<'a, '_> {
     }
 
     fn end_tag(&mut self, name: Name) {
+        if let Some(lines) = &mut self.lines {
+            lines.end_tag(name);
+        }
         if BLOCKS.contains(&name) {
             self.page.visible.push('\n');
         }

@@ -1,10 +1,20 @@
-//! The preview of a message: the first words that its author wrote (RFC 8621 §4.1.4, RFC 8970).
+//! The preview of a message (RFC 8621 §4.1.4, RFC 8970): the summary line that its sender has hidden
+//! at the top, or else the first sentences that its author wrote.
 //!
-//! Quoted lines, URLs and rows of punctuation are left out, unless the message has nothing else.
+//! Quotations with their attributions, menus, boilerplate, URLs and markup are left out. A text is first
+//! read into lines, and the same rules then choose from those of HTML and of plain text.
 
+mod boilerplate;
+mod plain;
+mod replies;
+mod select;
+#[cfg(test)]
+mod tests;
+mod words;
+
+use crate::html;
 use crate::message::slice;
 use crate::unwrap::{Purpose, View, is_wrapped};
-use crate::visible_text;
 use estafette_mime::{Kind, Part, Structure, decode_text};
 use std::ops::Range;
 
@@ -16,14 +26,24 @@ const PLAIN_MAX_BYTES: u64 = 16 * 1024;
 const HTML_MAX_BYTES: u64 = 128 * 1024;
 /// The most parts that are tried.
 const SOURCES_MAX: usize = 3;
-/// The longest preview, in UTF-16 code units (RFC 8970 §3.3).
-const MAX_UNITS: usize = 200;
+
+/// A line of a text. An empty one separates paragraphs.
+#[derive(Debug, Default)]
+pub(crate) struct Line {
+    pub(crate) text: String,
+    /// The number of links in it.
+    pub(crate) links: usize,
+    /// Whether it has words that are not the text of a link.
+    pub(crate) has_unlinked_text: bool,
+    pub(crate) is_hidden: bool,
+    pub(crate) is_quoted: bool,
+}
 
 fn is_html(part: &Part) -> bool {
     part.subtype.eq_ignore_ascii_case(b"html")
 }
 
-/// Returns the inline texts that can give a preview, in order, each with the bytes to read of it.
+/// Returns the inline texts that can give a preview, best first, each with the bytes to read of it.
 pub fn sources(structure: &Structure) -> impl Iterator<Item = (&Part, Range<u64>)> {
     let mut next = 0;
     let texts = structure.part_refs().filter(move |part| {
@@ -36,10 +56,26 @@ pub fn sources(structure: &Structure) -> impl Iterator<Item = (&Part, Range<u64>
             && (is_html(part) || part.subtype.eq_ignore_ascii_case(b"plain"));
         part.index() >= next && part.octets() > 0 && (is_text || part.is_undivided())
     });
-    texts.take(SOURCES_MAX).map(|part| {
+    let mut texts: Vec<_> = texts.take(SOURCES_MAX).collect();
+    // Only the HTML has the summary line, and tells links from text.
+    if let [plain, html, ..] = texts.as_slice()
+        && is_html(html)
+        && !is_html(plain)
+        && are_alternatives(structure, plain.index(), html.index())
+    {
+        texts.swap(0, 1);
+    }
+    texts.into_iter().map(|part| {
         let limit = if is_html(&part) { HTML_MAX_BYTES } else { PLAIN_MAX_BYTES };
         (part.part(), part.body_start..part.body_end.min(part.body_start.saturating_add(limit)))
     })
+}
+
+/// Whether the innermost part that contains the parts with these indexes is `multipart/alternative`.
+fn are_alternatives(structure: &Structure, first: u32, second: u32) -> bool {
+    let before = structure.part_refs().take_while(|part| part.index() < first);
+    let container = before.filter(|part| part.subtree_end > second).last();
+    container.is_some_and(|part| part.subtype.eq_ignore_ascii_case(b"alternative"))
 }
 
 /// Unwraps a message for a listing, which shows whether it has attachments. `read` returns the whole
@@ -104,97 +140,16 @@ impl Preview {
         if self.has_words {
             return;
         }
-        let mut text = decode_text(part, body, usize::MAX).text;
+        let text = decode_text(part, body, usize::MAX).text;
         // Some senders put their markup into the plain part too.
-        if is_html(part) || (text.trim_start().starts_with('<') && text.contains("</")) {
-            text = visible_text(&text);
-        }
-        let lines = text.lines().filter(|line| !line.starts_with('>'));
-        let words = lines.flat_map(without_images).flat_map(split).filter_map(cleaned);
-        let own = joined(words.skip_while(|word| word.bytes().all(|byte| byte.is_ascii_punctuation())));
+        let is_markup = is_html(part) || (text.trim_start().starts_with('<') && plain::has_tags(&text));
+        let lines = if is_markup { html::first_lines(&text) } else { plain::first_lines(&text) };
+        let own = select::own_words(&lines);
         self.has_words = !own.is_empty();
         if self.has_words {
             self.text = own;
         } else if self.text.is_empty() {
-            self.text = joined(split(&text).filter(|word| word.bytes().any(|byte| byte != b'>')));
+            self.text = select::any_words(&lines);
         }
-    }
-}
-
-/// Leaves out the `[image: Logo]` that Gmail writes.
-fn without_images(line: &str) -> impl Iterator<Item = &str> {
-    let mut pieces = line.split("[image:");
-    pieces.next().into_iter().chain(pieces.map(|piece| piece.split_once(']').map_or(piece, |(_, rest)| rest)))
-}
-
-fn split(text: &str) -> impl Iterator<Item = &str> {
-    // Newsletters pad their preheader with invisible characters.
-    let is_invisible =
-        |c: char| matches!(c, '\u{ad}' | '\u{34f}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}');
-    text.split(|c: char| c.is_whitespace() || c.is_control())
-        .map(move |word| word.trim_matches(is_invisible))
-        .filter(|word| !word.is_empty())
-}
-
-/// Cuts a URL off a word. Returns `None` if only brackets or a rule are left.
-fn cleaned(word: &str) -> Option<&str> {
-    let schemes = ["http://", "https://", "<mailto:", "[cid:"].into_iter().filter(|_| word.contains(':'));
-    let word = match schemes.filter_map(|scheme| word.find(scheme)).min() {
-        Some(start) => word.get(..start)?.trim_end_matches(['<', '(', '[']),
-        None => word,
-    };
-    let is_rule = |c: char| "-_=*~#|+<>()[]—".contains(c) || ('\u{2500}'..='\u{259f}').contains(&c);
-    let is_padding = word.split_inclusive(';').all(|entity| matches!(entity, "&nbsp;" | "&zwnj;" | "&#847;"));
-    let is_sign = matches!(word, "-" | "+" | "=" | "<" | ">" | "—");
-    (is_sign || !(is_padding || word.chars().all(is_rule))).then_some(word)
-}
-
-fn joined<'a>(words: impl Iterator<Item = &'a str>) -> String {
-    let mut units = 0;
-    let fits = |c: &char| {
-        units += c.len_utf16();
-        units <= MAX_UNITS
-    };
-    let text: String = words.flat_map(|word| word.chars().chain([' '])).take_while(fits).collect();
-    text.trim_end().to_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn of(message: &str) -> String {
-        let mut preview = Preview::default();
-        for (part, _) in sources(&Structure::of([message])) {
-            preview.add(part, [slice(message.as_bytes(), part).unwrap().1]);
-        }
-        preview.text
-    }
-
-    #[test]
-    fn plain_text_loses_its_quotes_and_is_cut_between_characters() {
-        assert_eq!(of("Subject: x\r\n\r\n> Lunch?\r\n\r\nYes,\t at\r\nnoon.\r\n"), "Yes, at noon.");
-        assert_eq!(of("Subject: x\r\n\r\n> Only a quote\r\n"), "Only a quote");
-        assert_eq!(of(&format!("Subject: x\r\n\r\n{}", "é".repeat(300))), "é".repeat(200));
-        assert_eq!(of("Content-Type: image/png\r\n\r\nPNG data"), "");
-    }
-
-    #[test]
-    fn links_and_rules_are_left_out_unless_they_are_all() {
-        let notice =
-            "\r\n[image: Our shop] <https://a.example/>\r\n-----\r\nOrder<https://a.example/1> 2 - 3 ?";
-        assert_eq!(of(notice), "Order 2 - 3 ?");
-        assert_eq!(of("\r\nhttps://a.example/\r\n"), "https://a.example/");
-    }
-
-    #[test]
-    fn the_inline_body_wins_over_attachments() {
-        let message = "MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n\
-            --b\r\nContent-Disposition: attachment\r\n\r\nattached\r\n\
-            --b\r\nContent-Type: message/rfc822\r\n\r\nSubject: y\r\n\r\nenclosed\r\n\
-            --b\r\n\r\n \r\n\r\n\
-            --b\r\nContent-Type: text/html; charset=iso-8859-1\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n\
-            <title>Title</title><p style=3D\"display:none\">hidden</p><p>C<b>af</b>=E9 &amp; tea</p>\r\n--b--\r\n";
-        assert_eq!(of(message), "Café & tea");
     }
 }

@@ -44,7 +44,7 @@ pub use envelope::{Envelope, EnvelopeAddress};
 pub use excerpt::HeaderExcerpt;
 pub use fields::{Field, Fields, Select, field_values, fields, select_fields, unfolded};
 pub use file_name::parameter_values;
-pub use fold::{FOLD_TABLES, Folded, fold, fold_into};
+pub use fold::Folded;
 pub use line_endings::{CrlfConverter, all_to_crlf, to_crlf};
 pub use part::{
     Disposition, Global, HeaderBlock, Kind, PRINTED_MAX_BYTES, Parameter, Part, PartRef, Structure,

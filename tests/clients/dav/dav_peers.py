@@ -132,5 +132,27 @@ def caldav_sharing(user, guest):
     return seen
 
 
+def caldav_birthdays(user, book, changes):
+    """Reads the birthdays, stores the cards in `changes`, and reports what the library has seen."""
+    from caldav.lib.error import AuthorizationError
+
+    principal = principal_of(**user)
+    _, birthdays = calendars = principal.calendars()
+    start, end = datetime.datetime(2027, 1, 1, tzinfo=UTC), datetime.datetime(2028, 3, 1, tzinfo=UTC)
+    found = [one.icalendar_component for one in birthdays.search(start=start, end=end, event=True, expand=True)]
+    seen = {"calendars": [one.get_display_name() for one in calendars]}
+    seen["days"] = sorted([one.start.isoformat(), str(one["SUMMARY"])] for one in found)
+    try:
+        birthdays.add_event(meeting_text("refused", start))
+    except AuthorizationError:
+        seen["read-only"] = True
+    synced = birthdays.objects_by_sync_token(load_objects=True)
+    for name, text in changes.items():
+        principal.client.put(str(principal.url.join(book + name)), text, {"Content-Type": "text/vcard"})
+    synced.sync()
+    seen["synced"] = sorted(str(one.icalendar_component["SUMMARY"]) for one in synced)
+    return seen
+
+
 if __name__ == "__main__":
     print(json.dumps(globals()[sys.argv[1]](**json.load(sys.stdin))))

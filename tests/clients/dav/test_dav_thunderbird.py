@@ -51,7 +51,7 @@ def test_thunderbird_syncs_both_ways(server, tenant, ann, client):
     ann.put(ann.book + "a.vcf", card("a", "server card")), ann.put(ann.calendar + "a.ics", event("a", "SUMMARY:server event"))
     def texts(url):
         return "".join(ann("GET", url + name).text for name in list(ann.find(url))[1:])
-    assert subscribe(client, server, tenant) == ["Contacts", "Collected recipients", "Directory", "Calendar"]
+    assert subscribe(client, server, tenant) == ["Contacts", "Collected recipients", "Directory", "Calendar", "Birthdays"]
     mail.wait_for(lambda: client.run("synchronize()") == ["server card", "server event"], "the first synchronization")
     client.run("addContact(...given)", card("b", "client card"))
     client.run("addEvent(...given)", event("b", "SUMMARY:client event"))

@@ -36,7 +36,7 @@ def test_the_greeting_has_all_capabilities(server, account):
         after = set(talk.ok("CAPABILITY")[0].split()[2:])
     assert {b"IDLE", b"MOVE", b"UIDPLUS", b"AUTH=PLAIN", b"AUTH=LOGIN"} <= before
     assert sorted(name.split(b"=")[0] for name in after - before) == [
-        b"APPENDLIMIT", b"COMPRESS", b"JMAPACCESS", b"UNAUTHENTICATE"]
+        b"APPENDLIMIT", b"COMPRESS", b"JMAPACCESS", b"SAVELIMIT", b"UNAUTHENTICATE"]
 
 
 def test_a_large_id_is_accepted_before_login(server):

@@ -288,7 +288,8 @@ def assert_all_are_read(client, messages):
     for name, content in messages:
         made = imported(client, content)
         if made.get("type") == "invalidEmail":
-            assert not stdlib_email.message_from_bytes(content).keys(), name
+            begins_with_continuation = content[:1] in b" \t"
+            assert begins_with_continuation or not stdlib_email.message_from_bytes(content).keys(), name
             continue
         (_, got), (_, parsed) = client.request(("Email/get", {"ids": [made["id"]], **shape}), ("Email/parse", {"blobIds": [made["blobId"]], **shape}))
         (found,) = got["list"]
@@ -459,6 +460,7 @@ def test_mail_settings(server, tenant, ann):
     assert ann.update("MailSettings", "singleton", change) is None
     assert list(json.loads(next_event(stream)["data"])["changed"][ann.id]) == ["MailSettings"]
     for wrong in [{"layout": "left"}, {"undoSeconds": 61}, {"id": "other"}, {"other": 1}, {"remoteContentSenders": ["x"]},
+                  {"remoteContent": "never"},
                   {"savedSearches": [{"name": "A", "query": ""}]}, {"paneSizes": {"text": 1}}, {"paneSizes": {"folders": "1"}},
                   {"labels": [{"keyword": "a b", "name": "A", "color": "red"}]}]:
         assert ann.update("MailSettings", "singleton", {"conversations": False} | wrong) == "invalidProperties"

@@ -215,6 +215,8 @@ def assert_all_verify(node, relay, messages, folder):
             recipients = []
             for name, text in messages[start:start + 100]:
                 header, separator, body = crlf(re.sub(rb"\AFrom .*\n", b"", text)).partition(b"\r\n\r\n")
+                header = header.lstrip(b" \t")  # The first line would continue the new From field.
+                header = re.sub(rb"(?m)^([!-9;-~]+)[ \t]+:", rb"\1:", header)  # dkimpy refuses this obsolete form.
                 header = re.sub(rb"(?im)^((Resent-)?(From|Sender)[ \t]*:)", rb"X-Original-\1", header)
                 header = re.sub(rb"\r(?!\n)", b" ", header)  # A submission with one is rejected.
                 header = without_repeated_fields(header)

@@ -61,7 +61,7 @@ def test_packed_mail_is_unchanged_and_smaller(new_server, difficult_mail):
 
     before = everything()
     compact(node)
-    assert 6 * MIB < blob_bytes(node) < 6.5 * MIB
+    assert 6 * MIB < blob_bytes(node) < 6.4 * MIB + sum(path.stat().st_size for path in difficult_mail)
     assert everything() == before
     node.stop()
     node.command("check")

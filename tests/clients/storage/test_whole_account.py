@@ -43,6 +43,8 @@ TRANSIENT |= {"directory/Budgets"}
 TRANSIENT |= {"directory/IssuedPassword", "directory/LdapPassword"}
 # Backups and images hold the bytes of old mail in place of these rows. test_cold_tier.py covers them.
 TRANSIENT |= {table for table in declared() if table.startswith("mailbox/Cold")}
+# The text of attachments is derived from the mail. test_attachment_text.py covers these tables.
+TRANSIENT |= {"mailbox/PendingFiles", "mailbox/FileTexts", "mailbox/Extraction"}
 # Longer than the intervals at which sign-ins are recorded and notices are sent.
 QUIET_SECONDS = 1.5
 # The keys of the rows that belong to the account, and not to its domain or customer.

@@ -255,6 +255,7 @@ fn state(details: &wire::AccountDetails) -> String {
         (account.disabled, "disabled"),
         (account.locked, "locked"),
         (!account.has_password && account.ldap.is_none(), "no password"),
+        (details.invitation_failure.is_some(), "invitation failed"),
         (account.ldap == Some(wire::LdapAccountState::Active), "LDAP"),
         (account.ldap == Some(wire::LdapAccountState::Left), "left LDAP"),
         (!account.dead_destinations.is_empty(), "dead destination"),

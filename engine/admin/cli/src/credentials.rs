@@ -172,7 +172,7 @@ pub struct PolicyArguments {
     none: bool,
 }
 
-const FIELDS: [Column<wire::CredentialStatus>; 10] = [
+const FIELDS: [Column<wire::CredentialStatus>; 13] = [
     ("password set", |v| optional(v.password_ms.map(timestamp))),
     ("must change", |v| yes_no(v.must_change_password)),
     ("second factor since", |v| optional(v.second_factor_ms.map(timestamp))),
@@ -184,8 +184,24 @@ const FIELDS: [Column<wire::CredentialStatus>; 10] = [
     ("awaits confirmation", |v| {
         optional(v.pending_recovery_address.as_ref().and_then(|link| link.sent_to.as_ref()))
     }),
+    ("confirmation mail", |v| optional(v.pending_recovery_address.as_ref().and_then(delivery))),
     ("invited until", |v| optional(v.invitation.as_ref().map(|link| timestamp(link.expires_ms)))),
+    ("invitation mail", |v| optional(v.invitation.as_ref().and_then(delivery))),
+    ("reset mail", |v| optional(v.password_reset.as_ref().and_then(delivery))),
 ];
+
+/// Says what has become of the mail with a link.
+fn delivery(link: &wire::PendingLink) -> Option<String> {
+    let to = link.sent_to.as_ref()?;
+    let Some(delivery) = &link.delivery else { return Some(format!("to {to}")) };
+    let state = match delivery.state {
+        wire::LinkDeliveryState::Waiting => "waiting",
+        wire::LinkDeliveryState::Sent => "sent",
+        wire::LinkDeliveryState::Failed => "failed",
+    };
+    let reason = delivery.problem.as_ref().map(|event| event.reply.as_ref().unwrap_or(&event.description));
+    Some(format!("to {to}, {state}{}", reason.map(|reason| format!(": {reason}")).unwrap_or_default()))
+}
 
 const APP_PASSWORDS: [Column<wire::AppPassword>; 5] = [
     ("ID", |v| v.id.to_string()),

@@ -123,6 +123,12 @@ impl MailStore {
         self.watchers.watch(Topic::AllAccounts, listener, 0)
     }
 
+    /// Reports [`Topic::Emails`] for all local accounts, and [`Topic::AllEmails`] after a Raft snapshot.
+    #[must_use = "dropping the guard cancels the watch"]
+    pub fn watch_all_emails(&self, listener: Arc<dyn Listener>) -> Watch {
+        self.watchers.watch(Topic::AllEmails, listener, 0)
+    }
+
     /// Applies edits in order, each completely or not at all. `blobs` are the new blobs that they refer
     /// to. On a node that has the account's shard, moves and flags also train the spam filter.
     ///

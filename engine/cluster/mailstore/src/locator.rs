@@ -272,6 +272,8 @@ impl AccountLocator {
         // Only commands that change or remove mail need these fields. The others keep their entries short.
         if command.action.concerns_history() {
             command.retention = Some(self.retention(at.account));
+        }
+        if command.action.depends_on_format() {
             let format = self.directory.read().format();
             command.cluster_format = (format >= FORMAT_V0_2).then_some(format);
         }

@@ -52,6 +52,10 @@ impl MailStore {
         let result = read(&mut index);
         match index.need() {
             Some(Need::Update) => self.indexer.request(view.at(), Request::default()),
+            Some(Need::Review) => {
+                self.indexer
+                    .request(view.at(), Request { review: Some(Review::Routine), ..Request::default() });
+            }
             Some(Need::Repair) => {
                 let request = Request { review: Some(Review::Verify), may_lag: true, ..Request::default() };
                 self.indexer.request(view.at(), request);

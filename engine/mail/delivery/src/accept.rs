@@ -27,7 +27,7 @@ use crate::log::{Description, LogDetails};
 use crate::loops::Forwarded;
 use crate::plan::{self, Mailbox, Owners, Plan};
 use estafette_directory::{Directory, FORMAT_V0_2, View};
-use estafette_mailbox::{AccountRef, Action, DeliveryId, NewMessage, Refusal, Response, Target, ThreadLinks};
+use estafette_mailbox::{AccountRef, Action, DeliveryId, NewMessage, Refusal, Response, Target};
 use estafette_mailstore::{
     AccountLocator, Author, Clearance, Cleared, Error, MailStore, NewRecipient, QueueClient, RateLimits,
     Shards,
@@ -37,7 +37,6 @@ use estafette_model::Phrase;
 use estafette_node::admission::metered;
 use estafette_queue::{EntryId, FileTarget};
 use estafette_raft::{Deadline, NewBlob};
-use estafette_storage::BlobHash;
 use estafette_types::Current;
 use estafette_types::{AccountId, Address, Domain, DomainId, Envelope, ForwardPath, ShardId};
 use filtering::{GeneratedFilter, Reception};
@@ -215,7 +214,8 @@ struct Job<'a> {
     submitter: Option<AccountId>,
     charged_to: Option<DomainId>,
     body: NewBlob,
-    links: ThreadLinks,
+    /// Describes `body`.
+    content: NewMessage,
     edits: Edits,
     options: Options,
     log: Description,
@@ -246,11 +246,11 @@ impl Job<'_> {
         let body = self.body(self.version(to));
         let message = self.options.first.0;
         let target = to.place(&self.options.place).target();
-        let links = match self.version(to) {
-            Some(_) => ThreadLinks::of_blob(body).unwrap_or_default(),
-            None => self.links.clone(),
+        let content = match self.version(to) {
+            Some(_) => NewMessage::arriving(body),
+            None => self.content.clone(),
         };
-        delivery(message, to.account, (body.hash(), body.len(), links), to.quota, &to.filing, &target)
+        delivery(message, to.account, content, to.quota, &to.filing, &target)
     }
 }
 
@@ -426,8 +426,7 @@ impl Acceptor {
         let Incoming { envelope, submitter, charged_to, body, part, .. } = incoming;
         // A replica that runs version 0.1 would drop the domain, and index the entry differently.
         let charged_to = charged_to.filter(|_| self.directory().read().format() >= FORMAT_V0_2);
-        // A message whose header cannot be read gets a thread of its own.
-        let links = ThreadLinks::of_blob(&body).unwrap_or_default();
+        let content = NewMessage::arriving(&body);
         let edits = std::mem::take(&mut plan.edits);
         let job = Job {
             part,
@@ -435,7 +434,7 @@ impl Acceptor {
             submitter,
             charged_to,
             body,
-            links,
+            content,
             edits,
             options,
             log,
@@ -728,14 +727,14 @@ impl Acceptor {
 pub fn delivery(
     message: [u8; 16],
     account: AccountId,
-    (blob, size, links): (BlobHash, u64, ThreadLinks),
+    content: NewMessage,
     quota: Option<u64>,
     filing: &FileTarget,
     target: &Target,
 ) -> Action {
     let id = delivery_id(message, account, filing.copy);
     let target = filing.target.as_ref().unwrap_or(target).clone();
-    let message = NewMessage { flags: filing.flags.clone(), internal_date_ms: None, size, blob, links };
+    let message = NewMessage { flags: filing.flags.clone(), ..content };
     Action::Deliver { id, target, message, quota }
 }
 

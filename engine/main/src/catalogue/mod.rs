@@ -20,6 +20,7 @@ pub(crate) fn all() -> Vec<Metric> {
         estafette_mesh::METRICS,
         estafette_reactor::METRICS,
         estafette_search_index::METRICS,
+        estafette_extraction::METRICS,
         estafette_node::METRICS,
         estafette_mailstore::METRICS,
         estafette_controller::METRICS,

@@ -71,6 +71,7 @@ sections! {
     dkim: estafette_outbound::signing::Settings,
     message_log: estafette_message_log::Settings,
     storage: estafette_mailstore::Settings,
+    extraction: estafette_extraction::Settings,
     secrets: estafette_node::Sealing,
     backup: estafette_backup::Settings,
     cold_tier: estafette_cold_tier::Settings,

@@ -1,8 +1,9 @@
-//! Address books and calendars: the stored ones, those that exist without set-up, and the domain's
-//! directory.
+//! Address books and calendars: the stored ones, those that exist without set-up, the domain's
+//! directory, and the birthdays.
 //!
 //! A default collection has no row until its first change, so reading never writes.
 
+use crate::birthdays::{self, Books};
 use crate::context::{Context, OrFail, not_found};
 use crate::digest;
 use crate::principals::Listed;
@@ -20,15 +21,16 @@ pub(crate) const INBOX: &str = "inbox";
 pub(crate) const OUTBOX: &str = "outbox";
 const DIRECTORY: &str = "directory";
 /// The collections that every account has, with their display names.
-const BUILT_IN: [(Home, &str, &str, Role); 6] = [
+const BUILT_IN: [(Home, &str, &str, Role); 7] = [
     (Home::Books, DEFAULT, "Contacts", Role::Default),
     (Home::Books, "collected", "Collected recipients", Role::Default),
     (Home::Books, DIRECTORY, "Directory", Role::Directory),
     (Home::Calendars, DEFAULT, "Calendar", Role::Default),
+    (Home::Calendars, "contact-birthdays", "Birthdays", Role::Birthdays),
     (Home::Calendars, INBOX, "Inbox", Role::Inbox),
     (Home::Calendars, OUTBOX, "Outbox", Role::Outbox),
 ];
-const TOKEN_PREFIX: &str = "urn:estafette:sync:";
+pub(crate) const TOKEN_PREFIX: &str = "urn:estafette:sync:";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
@@ -40,6 +42,8 @@ pub(crate) enum Role {
     Subscription,
     /// The accounts of the domain; read-only.
     Directory,
+    /// The birthdays of the user's contacts; read-only.
+    Birthdays,
     /// The latest scheduling messages (RFC 6638 §2.2), which clients read and delete.
     Inbox,
     /// The target of POST (RFC 6638 §2.1). It has no members.
@@ -64,6 +68,8 @@ pub(crate) struct Collection {
     epoch_ms: u64,
     /// The vCards of the directory, by name.
     cards: BTreeMap<String, String>,
+    /// The address books from which the birthdays come.
+    pub(crate) books: Books,
 }
 
 pub(crate) fn is_reserved(home: Home, name: &str) -> bool {
@@ -84,7 +90,8 @@ pub(crate) fn etag(document: &Document) -> String {
     format!("\"{}\"", hex::encode(document.tag))
 }
 
-/// Describes a valid object for the store. The summary of a calendar object is its extent.
+/// Describes a valid object for the store. The summary of a calendar object is its extent, and that of a
+/// card its birthday.
 pub(crate) fn describe(text: &str, uid: &str, calendar: Option<&Calendar>) -> Document {
     let summary = calendar.map(|calendar| Extent::of(calendar).to_bytes());
     let tag = digest(text.as_bytes());
@@ -93,7 +100,7 @@ pub(crate) fn describe(text: &str, uid: &str, calendar: Option<&Calendar>) -> Do
     Document {
         tag,
         key,
-        summary: summary.unwrap_or_default(),
+        summary: summary.unwrap_or_else(|| birthdays::summary_of(text)),
         size: text.len() as u64,
         state: meeting
             .map(|_| estafette_record::encode(&State { tag, ..State::default() }))
@@ -146,10 +153,22 @@ impl Context {
     }
 
     fn owned_collection(&self, home: Home, name: &str) -> Result<Option<Collection>, Error> {
-        let key = storage_key(home, name);
-        let built_in = BUILT_IN.iter().find(|one| (one.0, one.1) == (home, name));
-        let row = self.view.collection(&key).or_fail()?;
+        let mut key = storage_key(home, name);
+        let mut row = self.view.collection(&key).or_fail()?;
+        // A user may have made a calendar with the name of the birthdays before that was reserved.
+        let built_in = BUILT_IN
+            .iter()
+            .find(|one| (one.0, one.1) == (home, name) && (one.3 != Role::Birthdays || row.is_none()));
         let role = built_in.map_or(Role::Own, |one| one.3);
+        let mut books = Books::default();
+        if role == Role::Birthdays {
+            books = Books::of(self)?;
+            if books.is_empty() || self.is_guest() {
+                return Ok(None);
+            }
+            key = birthdays::PROPERTIES_KEY.to_owned();
+            row = self.view.collection(&key).or_fail()?;
+        }
         let cards = match role {
             Role::Own if row.is_none() => None,
             Role::Directory => self.directory_cards(),
@@ -170,10 +189,11 @@ impl Context {
         let rights = match role {
             Role::Own | Role::Default => Rights::ALL,
             Role::Inbox => Rights::READ | Rights::DELETE_MESSAGES,
-            Role::Directory | Role::Outbox | Role::Subscription => Rights::READ,
+            Role::Directory | Role::Birthdays | Role::Outbox | Role::Subscription => Rights::READ,
         };
         let name = name.to_owned();
-        let stored = Collection { home, name, role, rights, key, row, properties, owner, epoch_ms, cards };
+        let stored =
+            Collection { home, name, role, rights, key, row, properties, owner, epoch_ms, cards, books };
         self.with_subscription(stored).map(Some)
     }
 
@@ -247,6 +267,14 @@ impl Collection {
         format!("{TOKEN_PREFIX}{}.{}-{change}", self.state().0, self.epoch_ms)
     }
 
+    /// The token of the present state.
+    pub(crate) fn latest_token(&self) -> String {
+        match self.role {
+            Role::Birthdays => self.books.token(),
+            _ => self.token(self.state().1),
+        }
+    }
+
     /// The number of the change in a token, if all changes since then are known.
     pub(crate) fn parse_token(&self, token: &str) -> Option<u64> {
         let change = token.rsplit_once('-')?.1.parse().ok()?;
@@ -259,6 +287,7 @@ impl Collection {
             Role::Directory => {
                 Ok(self.cards.iter().map(|(name, text)| (name.clone(), describe(text, name, None))).collect())
             }
+            Role::Birthdays => self.books.documents(context),
             _ => context.view.documents(&self.key).or_fail(),
         }
     }
@@ -266,6 +295,7 @@ impl Collection {
     pub(crate) fn document(&self, context: &Context, name: &str) -> Result<Option<Document>, Error> {
         match self.role {
             Role::Directory => Ok(self.cards.get(name).map(|text| describe(text, name, None))),
+            Role::Birthdays => Ok(self.books.event(context, name)?.map(|(document, _)| document)),
             _ => context.view.document(&self.key, name).or_fail(),
         }
     }
@@ -288,6 +318,9 @@ impl Collection {
     ) -> Result<String, Error> {
         if let Some(text) = self.cards.get(name) {
             return Ok(text.clone());
+        }
+        if self.role == Role::Birthdays {
+            return Ok(self.books.event(context, name)?.ok_or_else(not_found)?.1);
         }
         let content = context.view.document_content(&self.key, document).or_fail()?;
         String::from_utf8(content).map_err(|_| estafette_mailstore::Error::Unexpected).or_fail()

@@ -1,10 +1,12 @@
 //! [`Context`]: one job in one account. It lives on a blocking thread, and waits there for the commits of
 //! its edits.
 
+use crate::collection::INBOX;
 use crate::http::{Answer, Call, METHODS};
 use crate::proxy::{Access, Job, Task};
+use crate::scheduling::opened;
 use crate::scheduling::shared::Elsewhere;
-use crate::target::Target;
+use crate::target::{Home, Target};
 use crate::{Dav, User, file, manage, objects, properties, report};
 use estafette_dav::{Condition, Error, TimeRange};
 use estafette_directory::Account;
@@ -122,6 +124,7 @@ impl Context {
                 self.busy_times(TimeRange { start: *start, end: *end }, masked.as_deref())
             }
             Job::Task(Task::Twin(text, is_stored)) => self.find_twin(text, *is_stored),
+            Job::Task(Task::Meetings(calendar)) => self.list_meetings(calendar),
             Job::Task(Task::Overlays) => self.overlays(),
             Job::Task(Task::Import(step)) => self.retrying(|context| context.import(step)),
         }
@@ -138,6 +141,10 @@ impl Context {
             "PROPFIND" => return properties::find(self, call, &target),
             "REPORT" => return report::run(self, call, &target),
             "POST" if let Target::Home(home) = target => return Ok(file::repaired(call, home)),
+            "POST" if let Target::Collection(Home::Calendars, name) = &target => match name.as_str() {
+                INBOX => return opened::assess(self, call),
+                _ => opened::apply,
+            },
             "PUT" => objects::put,
             "DELETE" if matches!(target, Target::Object(..)) => objects::delete,
             "MOVE" => objects::relocate,
@@ -168,7 +175,7 @@ impl Context {
 
     /// Lets the customer's other jobs take a turn, and fails once the job's time is up. A client's request
     /// also fails once the client has gone or its account is disabled. That leaves no change half done,
-    /// because a request makes its change in one commit.
+    /// because each object changes in one commit with its messages.
     pub(crate) fn check_time(&self) -> Result<(), Error> {
         yield_turn();
         if self.is_request && is_abandoned() {

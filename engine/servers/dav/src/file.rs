@@ -34,7 +34,7 @@ pub(crate) fn get(context: &Context, call: &Call, collection: &Collection) -> Re
     let version = call.card_version();
     let title = collection.properties.child(DAV, "displayname").map_or("", |name| name.text.as_str());
     // The title of a shared collection has its owner's address, which can change without the collection.
-    let state = format!("{} {version:?} {title}", collection.token(collection.state().1));
+    let state = format!("{} {version:?} {title}", collection.latest_token());
     let etag = format!("\"{}\"", hex::encode(crate::digest(state.as_bytes())));
     if call.header("if-none-match").is_some_and(|listed| listed.contains(&etag)) {
         return Ok(Answer::empty(304).with("etag", &etag).with("vary", VARY));

@@ -1,9 +1,10 @@
 //! Describes the overwritten and deleted contacts and events of an account, and plans their restore.
 //!
 //! A restore is an ordinary edit, so clients synchronize it, and the version that it replaces enters
-//! the history. It sends no mail to attendees.
+//! the history. It sends no mail to attendees, but marks those whom the deletion was sent to as not told.
 
 use crate::collection::storage_key;
+use crate::scheduling::deletion::reopened;
 use crate::target::Home;
 use estafette_dav::xml::Element;
 use estafette_dav::{Calendar, card};
@@ -44,7 +45,10 @@ pub fn restoring_edits(
 ) -> Result<Vec<DocumentEdit>, Error> {
     let home = if is_contact(past) { Home::Books } else { Home::Calendars };
     let collection = if beside { storage_key(home, RESTORED.0) } else { past.collection.clone() };
-    let document = past.document.clone();
+    let (document, content) = match reopened(view, &past.document, &content)? {
+        Some((document, text)) => (document, text.into_bytes()),
+        None => (past.document.clone(), content),
+    };
     let mut edits = Vec::new();
     if view.collection(&collection)?.is_none() {
         let named = Element::dav("prop").with_all([Element::dav("displayname").with_text(RESTORED.1)]);

@@ -30,7 +30,7 @@ const SMALL_BODY_BYTES: usize = 256 * 1024;
 /// The size of the chunks of a large response.
 const CHUNK_BYTES: usize = 256 * 1024;
 /// The request headers that matter. Credentials are not among them.
-const HEADERS: [&str; 10] = [
+const HEADERS: [&str; 12] = [
     "accept",
     "content-type",
     "depth",
@@ -38,7 +38,9 @@ const HEADERS: [&str; 10] = [
     "if-match",
     "if-none-match",
     "if-schedule-tag-match",
+    "originator",
     "overwrite",
+    "recipient",
     "schedule-reply",
     "user-agent",
 ];

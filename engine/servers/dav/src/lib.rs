@@ -12,6 +12,7 @@
 //! - Mail is sent only after the change is durable, and passes the checks and limits of submission.
 #![forbid(unsafe_code)]
 
+mod birthdays;
 mod collection;
 mod context;
 mod declared_metrics;

@@ -1,6 +1,7 @@
 //! Creates, changes and deletes collections: MKCALENDAR (RFC 4791 §5.3.1), extended MKCOL (RFC 5689),
 //! PROPPATCH and DELETE.
 
+use crate::birthdays;
 use crate::collection::{INBOX, Role, home_key, is_reserved, storage_key};
 use crate::context::{Context, OrFail};
 use crate::http::{Answer, Call};
@@ -95,9 +96,11 @@ pub(crate) fn patch(context: &mut Context, call: &Call, target: &Target) -> Resu
     let key = match target {
         Target::Collection(home, name) => match Mount::parse(name) {
             Some(mount) => Some(mount.overlay_key(*home)),
-            None => Some(context.collection(*home, name)?)
-                .filter(|one| one.role != Role::Directory)
-                .map(|_| storage_key(*home, name)),
+            None => match context.collection(*home, name)?.role {
+                Role::Directory => None,
+                Role::Birthdays => Some(birthdays::PROPERTIES_KEY.to_owned()),
+                _ => Some(storage_key(*home, name)),
+            },
         },
         Target::Home(home) => Some(home_key(*home)),
         _ => None,
@@ -124,14 +127,15 @@ pub(crate) fn patch(context: &mut Context, call: &Call, target: &Target) -> Resu
     Ok(Answer::xml(207, out.finish(None)))
 }
 
-/// Deletes a collection with its objects and its grants. No attendee is told.
-pub(crate) fn delete(context: &mut Context, _: &Call, target: &Target) -> Result<Answer, Error> {
+/// Deletes a collection with its objects and its grants. Its coming meetings are cancelled or declined.
+pub(crate) fn delete(context: &mut Context, call: &Call, target: &Target) -> Result<Answer, Error> {
     let permanent = || Condition::PRIVILEGES.failed("this collection cannot be deleted");
     let Target::Collection(home, name) = target else { return Err(permanent()) };
     let collection = context.collection(*home, name)?;
     if !matches!(collection.role, Role::Own | Role::Subscription) || context.is_guest() {
         return Err(permanent());
     }
+    context.delete_meetings(call, &collection)?;
     let key = storage_key(*home, name);
     let mut edits = context.unsubscribing_edits(&key)?;
     edits.push(DocumentEdit::DeleteCollection { collection: key.clone() });

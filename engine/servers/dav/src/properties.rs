@@ -293,8 +293,8 @@ fn collection_property(collection: &Collection, wanted: &Element) -> Option<Elem
             Role::Inbox | Role::Outbox => Element::new(CALDAV, &format!("schedule-{}", collection.name)),
             _ => Element::new(own, home.pick("addressbook", "calendar")),
         }),
-        (CALENDAR_SERVER, "getctag") => out.with_text(collection.token(collection.state().1)),
-        (DAV, "sync-token") if can_sync => out.with_text(collection.token(collection.state().1)),
+        (CALENDAR_SERVER, "getctag") => out.with_text(collection.latest_token()),
+        (DAV, "sync-token") if can_sync => out.with_text(collection.latest_token()),
         (DAV, "supported-report-set") => {
             let names = home.pick(
                 &["addressbook-multiget", "addressbook-query"][..],
@@ -306,7 +306,7 @@ fn collection_property(collection: &Collection, wanted: &Element) -> Option<Elem
         }
         (namespace, _) if namespace != own => return None,
         (_, "supported-collation-set") => out.with_all(
-            ["i;ascii-casemap", "i;octet", "i;unicode-casemap"]
+            ["i;ascii-casemap", "i;octet", "i;unicode-casemap", estafette_dav::SEARCH_COLLATION]
                 .map(|name| Element::new(own, "supported-collation").with_text(name)),
         ),
         (CALDAV, "supported-calendar-component-set") => {

@@ -50,6 +50,8 @@ pub(crate) enum Task {
     #[n(2)] Overlays,
     /// Looks for a meeting that the user stores, or else deletes, in another account.
     #[n(3)] Twin(#[n(0)] String, #[n(1)] bool),
+    /// Lists the names of the coming meetings in a calendar.
+    #[n(4)] Meetings(#[n(0)] String),
     /// Runs a step of an import.
     #[n(8)] Import(#[n(0)] crate::import::store::Step),
 }

@@ -1,7 +1,7 @@
 //! REPORT: multiget, queries, free-busy and synchronization. The Depth header is ignored, because
 //! clients disagree about it.
 
-use crate::collection::{Collection, extent};
+use crate::collection::{Collection, Role, extent};
 use crate::context::{Context, OrFail, not_found};
 use crate::http::{Answer, Call};
 use crate::properties::Resource;
@@ -70,6 +70,14 @@ pub(crate) fn run(context: &Context, call: &Call, target: &Target) -> Result<Ans
     Ok(Answer::xml(207, run.out.finish(token)))
 }
 
+fn invalid_token() -> Error {
+    Condition::SYNC_TOKEN.failed("the token is unknown or too old; synchronize without one")
+}
+
+fn indivisible() -> Error {
+    Condition::LIMITS.failed("these changes cannot be listed in parts")
+}
+
 impl Run<'_> {
     fn add(&mut self, href: Option<&str>, name: &str, document: &Document) -> Result<(), Error> {
         let resource = Resource::Object(self.collection, name, document, self.zone);
@@ -118,14 +126,37 @@ impl Run<'_> {
         Ok(Answer::of(200, Home::Calendars.media_type(), free_busy(range, periods, crate::now())))
     }
 
+    /// Adds an object that has changed, or without `document` one that is gone.
+    fn add_change(&mut self, name: &str, document: Option<&Document>) -> Result<(), Error> {
+        match document {
+            Some(document) => self.add(None, name, document),
+            None => self.out.add(&self.context.href(&self.collection.member(name)), [status(404)]),
+        }
+    }
+
+    fn sync_birthdays(&mut self, token: &str, limit: Option<usize>) -> Result<String, Error> {
+        let books = &self.collection.books;
+        let changes = match token {
+            "" => books.documents(self.context)?.into_iter().map(|(name, one)| (name, Some(one))).collect(),
+            _ => books.changes(self.context, token)?.ok_or_else(invalid_token)?,
+        };
+        if limit.is_some_and(|limit| changes.len() > limit) {
+            return Err(indivisible());
+        }
+        changes.iter().try_for_each(|(name, document)| self.add_change(name, document.as_ref()))?;
+        Ok(books.token())
+    }
+
     /// Lists the changes since a token in their order, and returns the new token (RFC 6578 §3.2).
     fn sync(&mut self, token: &str, limit: Option<usize>) -> Result<String, Error> {
         let context = self.context;
         let collection = self.collection;
-        let invalid =
-            || Condition::SYNC_TOKEN.failed("the token is unknown or too old; synchronize without one");
-        let since =
-            (!token.is_empty()).then(|| collection.parse_token(token).ok_or_else(invalid)).transpose()?;
+        if collection.role == Role::Birthdays {
+            return self.sync_birthdays(token, limit);
+        }
+        let since = (!token.is_empty())
+            .then(|| collection.parse_token(token).ok_or_else(invalid_token))
+            .transpose()?;
         let latest = collection.state().1;
         if since == Some(latest) {
             return Ok(collection.token(latest));
@@ -148,13 +179,9 @@ impl Run<'_> {
         let token = reached
             .map(|change| collection.token(change))
             .filter(|token| collection.parse_token(token).is_some());
-        let token =
-            token.ok_or_else(|| Condition::LIMITS.failed("these changes cannot be listed in parts"))?;
+        let token = token.ok_or_else(indivisible)?;
         for (name, (_, document)) in changes.iter().take(limit.unwrap_or(usize::MAX)) {
-            match document {
-                Some(document) => self.add(None, name, document)?,
-                None => self.out.add(&context.href(&collection.member(name)), [status(404)])?,
-            }
+            self.add_change(name, document.as_ref())?;
         }
         if omitted.is_some() {
             self.truncate()?;

@@ -33,6 +33,9 @@ impl Dav {
             (Target::Collection(Home::Calendars, name), "POST") if name == OUTBOX => {
                 return self.post(user, call).await;
             }
+            (Target::Collection(Home::Calendars, name), "DELETE") if Mount::parse(name).is_none() => {
+                Box::pin(self.delete_moved_meetings(user, name, &call, slot)).await?;
+            }
             (Target::Home(home), "PROPFIND") if call.header("depth") != Some("0") => {
                 return self.list_home(user, *home, call, slot).await;
             }

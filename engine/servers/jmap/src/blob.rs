@@ -1,6 +1,7 @@
 //! Finds the content that a blob ID names, and reads it in chunks (RFC 8620 §6).
 
 use crate::context::Context;
+use crate::email::destroyed;
 use crate::error::{OrFail, message_unavailable};
 use bytes::Bytes;
 use estafette_jmap::email::{Source, chunks, view_of};
@@ -16,6 +17,9 @@ use std::sync::Arc;
 /// The largest attached message that is parsed although it has a transfer encoding, in bytes. Such a
 /// message must be decoded in memory.
 const ENCODED_MESSAGE_MAX_BYTES: u64 = 16 << 20;
+
+/// How long an upload is kept, in ms.
+pub(crate) const UPLOAD_RETENTION_MS: u64 = 6 * 3600 * 1000;
 
 /// The value of an upload that `user` has made in `account`. Nobody else finds it (RFC 8620 §6.1).
 pub(crate) fn uploader(user: AccountId, account: AccountId) -> Vec<u8> {
@@ -182,7 +186,10 @@ impl Context {
     /// Finds a blob of the account; `None` if there is none with this ID.
     pub(crate) fn content(&self, view: &AccountView, id: &BlobId) -> Result<Option<Content>, Error> {
         let hash = match id.root {
-            BlobRoot::Email(number) => view.email(EmailId(number)).or_fail()?.map(|email| Some(email.blob)),
+            BlobRoot::Email(number) => match view.email(EmailId(number)).or_fail()? {
+                Some(email) => Some(Some(email.blob)),
+                None => destroyed::find(self, view, EmailId(number))?.map(Some),
+            },
             BlobRoot::Upload(number) => view
                 .object(ObjectKind::Upload, number)
                 .or_fail()?

@@ -32,8 +32,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const IDENTITIES: DataType = DataType::Object(ObjectKind::Identity);
-const PROPERTIES: [&str; 8] =
-    ["id", "name", "email", "replyTo", "bcc", "textSignature", "htmlSignature", "mayDelete"];
 /// The bit that marks the ID of an identity that comes from the directory.
 const DERIVED: u64 = 1 << 63;
 /// The most aliases that are identities, so that all identities fit into one `Identity/get`.
@@ -276,7 +274,7 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
     arguments.finish()?;
     context.directory_barrier()?;
     let (all, state) = all(context, &context.view()?)?;
-    call.among(all.iter().map(|(id, one)| one.render(*id)).collect(), &PROPERTIES, &state, &context.budget)
+    call.among(all.iter().map(|(id, one)| one.render(*id)).collect(), &state, &context.budget)
 }
 
 pub(crate) fn changes(context: &mut Context, arguments: Fields) -> Result<Object, Error> {

@@ -15,7 +15,6 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
 const COUNTS: [&str; 4] = ["totalEmails", "unreadEmails", "totalThreads", "unreadThreads"];
-const OTHERS: [&str; 7] = ["id", "name", "parentId", "role", "sortOrder", "myRights", "isSubscribed"];
 
 fn role(mailbox: &Mailbox) -> Option<String> {
     let of_use = mailbox.special_use.map(|special| special.default_name().to_ascii_lowercase());
@@ -71,7 +70,7 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
     arguments.finish()?;
     let view = context.view()?;
     let all = listed(context, &view)?.iter().map(|one| render(context, one)).collect();
-    call.among(all, &[&COUNTS[..], &OTHERS[..]].concat(), &state(&view), &context.budget)
+    call.among(all, &state(&view), &context.budget)
 }
 
 pub(crate) fn changes(context: &mut Context, arguments: Fields) -> Result<Object, Error> {
@@ -106,7 +105,7 @@ impl Query {
                 "parentId" => Condition::Parent(
                     fields.take::<String>(name)?.map(|id| context.created.resolve(&id).to_owned()),
                 ),
-                "name" => Condition::Name(collation_key(&fields.require::<String>(name)?)),
+                "name" => Condition::Name(fields.require(name)?),
                 "role" => Condition::Role(fields.take(name)?),
                 "hasAnyRole" => Condition::HasAnyRole(fields.require(name)?),
                 "isSubscribed" => Condition::IsSubscribed(fields.require(name)?),
@@ -127,10 +126,10 @@ impl Query {
         let mut sorted: Vec<(&Mailbox, String)> =
             all.iter().map(|one| (one, collation_key(name(one)))).collect();
         let mut matching = BTreeSet::new();
-        for (one, key) in &sorted {
+        for (one, _) in &sorted {
             let test = |condition: &Condition| match condition {
                 Condition::Parent(id) => *id == one.parent.map(|parent| Id::Mailbox.of(parent.0)),
-                Condition::Name(part) => key.contains(part),
+                Condition::Name(part) => estafette_fold::contains(name(one), part),
                 Condition::Role(wanted) => *wanted == role(one),
                 Condition::HasAnyRole(wanted) => *wanted == role(one).is_some(),
                 Condition::IsSubscribed(wanted) => *wanted == one.subscribed,

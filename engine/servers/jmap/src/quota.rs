@@ -13,18 +13,6 @@ use std::collections::BTreeSet;
 
 const NUMBER: u64 = 1;
 const NAME: &str = "storage";
-const PROPERTIES: [&str; 10] = [
-    "id",
-    "resourceType",
-    "used",
-    "hardLimit",
-    "scope",
-    "name",
-    "types",
-    "warnLimit",
-    "softLimit",
-    "description",
-];
 const NO_QUOTA: &str = "none";
 
 /// The usage and the limit in bytes.
@@ -63,7 +51,7 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
             "warnLimit": null, "softLimit": null, "description": null,
         }))
     };
-    call.among(Vec::from_iter(usage.map(render)), &PROPERTIES, &state_of(usage), &context.budget)
+    call.among(Vec::from_iter(usage.map(render)), &state_of(usage), &context.budget)
 }
 
 pub(crate) fn changes(context: &mut Context, arguments: Fields) -> Result<Object, Error> {

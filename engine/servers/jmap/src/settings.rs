@@ -44,8 +44,7 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
     let call = Get::parse(&mut arguments, &context.created)?;
     arguments.finish()?;
     let settings = current(context.mail(), context.at.account);
-    let known: Vec<&str> = settings.keys().map(String::as_str).collect();
-    call.among(vec![settings.clone()], &known, &state_of(settings.clone()), &context.budget)
+    call.among(vec![settings.clone()], &state_of(settings.clone()), &context.budget)
 }
 
 /// Commits a change to the directory in the user's name.

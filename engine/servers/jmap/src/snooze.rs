@@ -18,7 +18,6 @@ use serde_json::json;
 
 const KIND: ObjectKind = ObjectKind::Snooze;
 pub(crate) const SNOOZES: DataType = DataType::Object(KIND);
-const PROPERTIES: [&str; 4] = ["id", "until", "mailboxId", "isAwake"];
 /// How long a snooze is kept after its email has returned, in ms.
 const AWAKE_RETENTION_MS: u64 = 7 * 24 * 3600 * 1000;
 /// The most emails that return in one log entry.
@@ -61,7 +60,7 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
     };
     // A snooze names an email and a mailbox, which a guest may not see.
     let list = all(&view)?.into_iter().filter(|_| !view.is_partial()).map(render).collect();
-    call.among(list, &PROPERTIES, &view.states().of(SNOOZES).to_string(), &context.budget)
+    call.among(list, &view.states().of(SNOOZES).to_string(), &context.budget)
 }
 
 /// Creates a snooze, or replaces the one that the email has.

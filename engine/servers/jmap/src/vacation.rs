@@ -13,7 +13,6 @@ use serde_json::json;
 /// The name of the auto-reply.
 const NAME: &str = "vacation";
 const ID: &str = "singleton";
-const PROPERTIES: [&str; 7] = ["id", "isEnabled", "fromDate", "toDate", "subject", "textBody", "htmlBody"];
 /// The interval between replies to one address, unless the manager sets another (RFC 3834 §2).
 const INTERVAL_MS: u64 = 7 * 24 * 3600 * 1000;
 const DEFAULT_TEXT: &str = "I am away, and will read your message when I return.";
@@ -47,7 +46,7 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
     arguments.finish()?;
     context.directory_barrier()?;
     let responder = current(context.mail(), context.user.account);
-    call.among(vec![render(&responder)], &PROPERTIES, &state_of(&responder), &context.budget)
+    call.among(vec![render(&responder)], &state_of(&responder), &context.budget)
 }
 
 /// Applies the changed properties. An auto-reply has one body: a new text replaces the HTML, unless

@@ -38,15 +38,12 @@ pub use entries::{
 pub use index::{Domains, Index};
 pub use table::{Cursor, Found, Query};
 
-use unicode_normalization::UnicodeNormalization;
-use unicode_normalization::char::is_combining_mark;
-
-/// Prepares a text for searching and sorting: in lower case, without accents, and with a space for
-/// each control character.
+/// Prepares a text for searching and sorting: folded, and with a space for each control character.
 pub fn fold(text: &str) -> String {
-    if text.bytes().all(|byte| byte.is_ascii_graphic() || byte == b' ') {
-        return text.to_ascii_lowercase();
+    let folded = estafette_fold::fold(text);
+    if folded.contains(char::is_control) {
+        folded.replace(char::is_control, " ")
+    } else {
+        folded.into_owned()
     }
-    let plain = text.nfd().filter(|c| !is_combining_mark(*c));
-    plain.flat_map(char::to_lowercase).map(|c| if c.is_control() { ' ' } else { c }).collect()
 }

@@ -93,13 +93,13 @@ pub struct AuditQuery {
 
 impl AuditQuery {
     fn matches(&self, entry: &AuditEntry) -> bool {
-        let has = |text: &String| text.to_lowercase().contains(&self.search);
+        let has = |text: &String| estafette_fold::contains(text, &self.search);
         let values = entry.fields.iter().flat_map(|field| field.before.iter().chain(&field.after));
         let action = entry.action.strip_prefix(&self.action);
         (self.actor.is_empty() || self.actor == entry.actor)
             && (self.not_by.is_none() || self.not_by != entry.actor_account)
             && (self.action.is_empty() || action.is_some_and(|rest| rest.is_empty() || rest.starts_with('.')))
-            && entry.object.to_lowercase().contains(&self.object)
+            && estafette_fold::contains(&entry.object, &self.object)
             && ([&entry.actor, &entry.object].into_iter().chain(values).any(has)
                 || entry.origin.client().is_some_and(|address| has(&address.to_string())))
     }

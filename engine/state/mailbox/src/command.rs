@@ -75,6 +75,9 @@ pub struct NewMessage {
     #[n(3)] pub blob: BlobHash,
     /// The links that decide its thread.
     #[n(4)] pub links: ThreadLinks,
+    /// `Some(true)` if it may have files whose text is to be [extracted](crate::extracted). That takes effect
+    /// only with a [`Command::cluster_format`]. Other messages have `None`, which takes no space.
+    #[n(5)] pub has_files: Option<bool>,
 }
 
 impl NewMessage {
@@ -88,7 +91,24 @@ impl NewMessage {
         internal_date_ms: Option<i64>,
     ) -> Result<NewMessage, crate::Error> {
         let links = ThreadLinks::of_blob(blob)?;
-        Ok(NewMessage { flags, internal_date_ms, size: blob.len(), blob: blob.hash(), links })
+        Ok(NewMessage { flags, internal_date_ms, ..NewMessage::linked(blob, links) })
+    }
+
+    /// Describes a message that arrives now, without flags. If its header cannot be read, it gets a thread
+    /// of its own. This may block, like [`ThreadLinks::of_blob`].
+    pub fn arriving(blob: &NewBlob) -> NewMessage {
+        NewMessage::linked(blob, ThreadLinks::of_blob(blob).unwrap_or_default())
+    }
+
+    fn linked(blob: &NewBlob, links: ThreadLinks) -> NewMessage {
+        NewMessage {
+            flags: Flags::default(),
+            internal_date_ms: None,
+            size: blob.len(),
+            blob: blob.hash(),
+            links,
+            has_files: crate::extracted::blob_has_files(blob).then_some(true),
+        }
     }
 }
 
@@ -385,6 +405,8 @@ pub enum Action {
         /// At most [`crate::SENDER_CHANGES_MAX`] changes, in order.
         #[n(0)] changes: Vec<crate::SenderChange>,
     },
+    /// Records a result of the extraction of text from files. → [`Response::Done`].
+    #[n(34)] Extraction(#[n(0)] crate::extracted::ExtractionAction),
 }
 
 estafette_record::cluster_formats!(Action {
@@ -395,7 +417,7 @@ estafette_record::cluster_formats!(Action {
         Mirror, Revive,
     ],
     FORMAT_V0_2: [RecordSenders],
-} nested { Cold: 0 });
+} nested { Cold: 0, Extraction: 0 });
 
 /// Identifies one auto-reply. All fields are hashes.
 #[rustfmt::skip]
@@ -455,7 +477,19 @@ impl Action {
                 | Action::RecordDuplicates { .. }
                 | Action::RecordSenders { .. }
                 | Action::Cold(_)
+                | Action::Extraction(_)
         )
+    }
+
+    /// Whether the action needs a [`Command::cluster_format`]. The others keep their log entries short.
+    pub fn depends_on_format(&self) -> bool {
+        let has_files = |message: &NewMessage| message.has_files.is_some();
+        match self {
+            Action::Deliver { message, .. } => has_files(message),
+            Action::Append { messages, .. } => messages.iter().any(has_files),
+            Action::Import { messages, .. } => messages.iter().any(|(_, message)| has_files(message)),
+            _ => self.concerns_history(),
+        }
     }
 
     /// The quota in bytes under which the action adds messages, or `u64::MAX` if it has none. The result
@@ -492,6 +526,7 @@ impl Action {
             Action::Install { .. } => true,
             // The fence rejects a second `Place`, and the proposer then reads the rows again.
             Action::Cold(_) => true,
+            Action::Extraction(_) => true,
             // A retry claims nothing. That costs at most an advisory flag, whereas a request ID would
             // store a row for every new message.
             Action::ClaimRecent { .. } => true,

@@ -50,6 +50,8 @@ impl Content {
             Kind::Account | Kind::Block | Kind::Deleted | Kind::Received | Kind::Copies => None,
             Kind::Thread | Kind::Link | Kind::History | Kind::Purging => None,
             Kind::ColdState | Kind::ColdHash | Kind::ColdSummary => None,
+            // What is derived from the mail.
+            Kind::PendingFiles | Kind::FileTexts | Kind::Extraction => None,
             // The logs by which clients synchronize and changes are undone.
             Kind::Change | Kind::Expunged | Kind::Log | Kind::HistoryQueue | Kind::Version => None,
             // The records that keep an action from being repeated.

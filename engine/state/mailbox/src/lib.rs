@@ -50,6 +50,7 @@ mod edit;
 mod email;
 mod error;
 mod export;
+pub mod extracted;
 mod flags;
 mod history;
 mod key;

@@ -178,6 +178,13 @@ pub enum Change {
     },
     /// Rows of [cold emails](crate::cold) changed. Clients see no difference.
     #[n(13)] Cold,
+    /// The [texts of an email's files](crate::extracted) were stored, or it turned out to have none.
+    #[n(14)] Extracted {
+        /// The email.
+        #[n(0)] email: EmailId,
+        /// Its thread.
+        #[n(1)] thread: ThreadId,
+    },
 }
 
 impl Change {

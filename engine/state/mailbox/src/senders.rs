@@ -335,6 +335,7 @@ mod tests {
                 size: 10,
                 blob: BlobHash([day; 32]),
                 links: ThreadLinks::default(),
+                has_files: None,
             };
             let delivery = Action::Deliver { id, target: Target::Inbox, message, quota: None };
             let Response::Delivered(delivered) = run(&mut tx, day, delivery) else { panic!("not delivered") };

@@ -114,6 +114,8 @@ tables! {
         15 Duplicates: "duplicate list", blob: None;
         /// A page of the history of senders.
         25 Senders: "history of senders", blob: None;
+        /// The email ID down to which the text of old mail's files has been extracted.
+        36 Extraction: "extraction state", blob: None;
     }
     Mailbox {
         /// Counters of a mailbox.
@@ -136,6 +138,10 @@ tables! {
         24 UniqueId: "POP3 unique ID", blob: None;
     }
     Index {
+        /// An email whose files wait for the extraction of their text.
+        26 PendingFiles: "pending extraction", blob: None;
+        /// The texts of an email's files.
+        27 FileTexts: "texts of files", blob: None;
         /// The state of the account's packs in the cold tier.
         28 ColdState: "pack state", blob: None;
         /// The beginning of a cold email's hash, and its ID.
@@ -201,6 +207,8 @@ mod tests {
         assert_eq!(first, [Kind::Account, Kind::Mailbox, Kind::History]);
         assert!(
             kinds(INDEX).eq([
+                Kind::PendingFiles,
+                Kind::FileTexts,
                 Kind::ColdState,
                 Kind::ColdHash,
                 Kind::ColdSummary,

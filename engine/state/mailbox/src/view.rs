@@ -8,6 +8,7 @@ mod restricted;
 use crate::email::{Copies, EmailContent, EmailRow, Received, ThreadRow};
 use crate::error::Error;
 use crate::flags::{Flags, KeywordTable};
+use crate::history::{self, Resolved};
 use crate::key::{AccountRef, Kind};
 use crate::log::{Change, DataType, Event, LogRow, Logged, States};
 use crate::messages::contents;
@@ -149,6 +150,18 @@ impl AccountView {
     /// The snapshot, for the functions in [`read`].
     pub fn rows(&self) -> &View {
         &self.rows
+    }
+
+    /// The blob of an email that lost its last copy at `since_ms` or later, in ms since 1970, if the
+    /// history still has it. The view must read the mailbox of that copy.
+    pub fn destroyed(&self, id: EmailId, since_ms: u64) -> Result<Option<BlobHash>, Error> {
+        let Some(Resolved::Kept(id, kept)) = history::resolve(&self.rows, self.at, id)? else {
+            return Ok(None);
+        };
+        if kept.deleted_ms < since_ms || !self.reads(kept.last.mailbox) {
+            return Ok(None);
+        }
+        Ok(Some(read::content(&self.rows, self.at, id)?.blob))
     }
 
     /// The current states.

@@ -32,7 +32,7 @@ pub enum Topic {
     /// The notifications of [`Topic::Documents`] for all accounts.
     AllDocuments,
     /// The rare changes of an account that a search index must follow: another [`EMAIL_BATCH`] emails,
-    /// new cold emails, its deletion, and its arrival in another shard.
+    /// new cold emails, emails with files to extract, its deletion, and its arrival in another shard.
     Emails(AccountId),
     /// The notifications of [`Topic::Emails`] for all accounts. A notification with this topic itself
     /// says that a snapshot has replaced the rows of a shard.

@@ -34,7 +34,14 @@ fn run(store: &Store, action: Action) {
 fn message() -> NewMessage {
     static MADE: AtomicU64 = AtomicU64::new(0);
     let links = vec![MADE.fetch_add(1, Ordering::Relaxed) / 3].into();
-    NewMessage { flags: Flags::default(), internal_date_ms: None, size: 4096, blob: BlobHash([9; 32]), links }
+    NewMessage {
+        flags: Flags::default(),
+        internal_date_ms: None,
+        size: 4096,
+        blob: BlobHash([9; 32]),
+        links,
+        has_files: None,
+    }
 }
 
 /// Mean microseconds of a round.

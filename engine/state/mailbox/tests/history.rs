@@ -30,6 +30,7 @@ fn message(size: u64) -> NewMessage {
         size,
         blob: BLOB,
         links: Default::default(),
+        has_files: None,
     }
 }
 

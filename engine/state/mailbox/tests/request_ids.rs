@@ -69,6 +69,7 @@ fn append(count: usize) -> Action {
         size: 100,
         blob: BlobHash([1; 32]),
         links: Default::default(),
+        has_files: None,
     };
     Action::Append { mailbox: INBOX, messages: vec![message; count], quota: Some(700) }
 }

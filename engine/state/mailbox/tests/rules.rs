@@ -65,6 +65,7 @@ pub(crate) fn message() -> NewMessage {
         size: 4096,
         blob: BlobHash([9; 32]),
         links: Default::default(),
+        has_files: None,
     }
 }
 

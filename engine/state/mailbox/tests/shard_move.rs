@@ -56,7 +56,13 @@ impl Node {
     fn named(&mut self, at: AccountRef, request: Option<u8>, action: Action) -> Response {
         self.time_ms += 1000;
         let request = request.map(|number| RequestId([number; 16]));
-        let command = Command { request, retention: Some(RETENTION), ..Command::new(at.account, action) };
+        let cluster_format = Some(estafette_record::format::FORMAT_V0_2);
+        let command = Command {
+            request,
+            cluster_format,
+            retention: Some(RETENTION),
+            ..Command::new(at.account, action)
+        };
         let command = Command::decode(&command.encode()).unwrap();
         let mut tx = self.store.transaction();
         let context = Context { shard: at.shard, time_ms: self.time_ms, time_in_doubt: false };
@@ -93,7 +99,14 @@ impl Node {
     fn message(&self, blob: usize) -> NewMessage {
         let links = vec![blob as u64 % 6, self.time_ms / 5000].into();
         let blob = self.blobs[blob % self.blobs.len()];
-        NewMessage { flags: Flags::default(), internal_date_ms: None, size: 100, blob, links }
+        NewMessage {
+            flags: Flags::default(),
+            internal_date_ms: None,
+            size: 100,
+            blob,
+            links,
+            has_files: blob.0[0].is_multiple_of(2).then_some(true),
+        }
     }
 
     fn append(&mut self, at: AccountRef, count: usize) -> Response {
@@ -188,7 +201,7 @@ impl Rng {
             keywords: vec![Keyword::parse(["work", "home"][usize::from(self.below(2))]).unwrap()],
         };
         let id = DeliveryId { message: [self.below(40); 16], recipient: 0 };
-        match self.below(19) {
+        match self.below(22) {
             0 | 1 => Action::Deliver { id, target: Target::Inbox, message, quota },
             2 => Action::Append { mailbox, messages: vec![message; 3], quota },
             3 => Action::Import { name: name(self), messages: vec![(id, message)], quota },
@@ -235,6 +248,7 @@ impl Rng {
             }),
             15 | 16 => crate::fixtures::cold::place(1..60, message.blob, node.time_ms, 0),
             17 => Action::Cold(ColdAction::Recall((1..30).map(|id| (EmailId(id), message.blob)).collect())),
+            18..=20 => crate::fixtures::extracted::store_text(self.below(8).into(), message.blob, "text"),
             _ => Action::Rename { from: name(self), to: name(self) },
         }
     }
@@ -440,7 +454,7 @@ fn a_second_pass_sends_little() {
     let batch = node.pass(OF, ONE, TWO, 500).transfer.next(&node.store.view(), 500, 1 << 20).unwrap();
     // The page of the message and the mailbox's own row; then what the change log names.
     let kinds: Vec<u8> = batch.rows.iter().map(|row| row.tail[4]).collect();
-    assert_eq!((kinds, batch.last), (vec![19, 16, 31, 32, 34, 34, 35], true));
+    assert_eq!((kinds, batch.last), (vec![19, 16, 26, 31, 32, 34, 34, 35], true));
 }
 
 /// Only the rows that the change log names are compared, so a row that it does not name goes unnoticed.

@@ -197,7 +197,7 @@ pub struct Filter {
 impl Filter {
     /// Whether a trace satisfies all conditions.
     pub fn matches(&self, trace: &Trace) -> bool {
-        let has = |text: &str, part: &str| part.is_empty() || text.to_lowercase().contains(part);
+        let has = estafette_fold::contains;
         let names = |delivery: &Delivery, part: &str| {
             has(&delivery.recipient.address, part)
                 || matches!(&delivery.recipient.destination, Destination::Remote(to) if has(to, part))

@@ -76,7 +76,7 @@ impl Filter {
     pub(crate) fn predicate(&self) -> impl Fn(&Entry) -> bool {
         let sender = self.sender.as_deref().map(Pattern::parse);
         let destination = self.destination.as_deref().map(Pattern::parse);
-        let search = self.search.to_lowercase();
+        let search = self.search.clone();
         move |entry| {
             let from = match &entry.reverse_path {
                 ReversePath::Address(address) => Some(address),
@@ -91,7 +91,7 @@ impl Filter {
                 && sender.as_ref().is_none_or(|sender| sender.matches(from))
                 && destination.as_ref().is_none_or(goes_to)
                 && (search.is_empty()
-                    || addresses.any(|one| one.to_string().to_lowercase().contains(&search)))
+                    || addresses.any(|one| estafette_fold::contains(&one.to_string(), &search)))
         }
     }
 }

@@ -11,12 +11,13 @@ use crate::html::visible_text;
 use crate::sort::{Column, KeyHeaders};
 use crate::vocabulary::Vocabulary;
 use crate::words::{Field, Fields};
+use estafette_mailbox::extracted;
 use estafette_mime::{Envelope, Structure, fields};
 use estafette_types::EmailId;
 use std::sync::Arc;
 
-/// The memory that one email may add. It allows about 40,000 different words.
-const EMAIL_MEMORY_MAX_BYTES: usize = 4 << 20;
+/// The memory that one email may add. It allows about 60,000 different words.
+const EMAIL_MEMORY_MAX_BYTES: usize = 7 << 20;
 /// The text of one email that is indexed.
 const EMAIL_TEXT_MAX_BYTES: usize = 32 << 20;
 
@@ -95,17 +96,21 @@ impl Builder {
         self.headers = others;
         content.part_headers(&mut |text| self.add_text(Field::Headers, text))?;
         content.file_names(&mut |name| self.add_text(Field::FileNames, name))?;
-        let is_cut = content.texts(&mut |text, is_html| {
-            if is_html {
-                // Markup that is cut off at an embedded image leaves the rendered text exact.
-                self.add_text(Field::Markup, text);
-                self.add_text(Field::Rendered, &visible_text(text))
-            } else {
-                self.add_text(Field::Body, text)
+        content.texts(&mut |text, is_html| {
+            if !is_html {
+                return self.add_text(Field::Body, text);
             }
+            // The markup comes second, so that it adds only what the body lacks.
+            let is_cut = self.add_text(Field::Body, &visible_text(text));
+            self.add_text(Field::Markup, text);
+            is_cut
         })?;
-        if is_cut {
-            self.words.add_empty(Field::Body);
+        if extracted::has_files(&structure) {
+            let files = content.files()?;
+            if files.is_empty() {
+                self.words.add_empty(Field::Awaited);
+            }
+            files.iter().for_each(|file| _ = self.add_text(Field::Body, &file.text));
         }
         for column in Column::ALL {
             self.record.clear();
@@ -145,7 +150,7 @@ impl Builder {
     }
 
     pub(crate) fn finish(mut self) -> Draft {
-        self.words.encode(&mut self.draft.words);
+        self.draft.pairs = self.words.encode(&mut self.draft.words);
         self.draft
     }
 }

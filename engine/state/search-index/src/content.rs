@@ -6,14 +6,17 @@
 //! wrappers come from its unwrapped view. The summary of a cold email stands in for its blob where it can.
 
 use crate::Error;
+use crate::encoded::without_encoded_data;
 use crate::html::visible_text;
 use crate::opaque::is_opaque;
 use bytes::Bytes;
 use estafette_mailbox::cold::{self, Summary};
+use estafette_mailbox::extracted::{self, FileText};
 use estafette_mailbox::{AccountRef, Structures};
 use estafette_message::unwrap::{MESSAGE_MAX_BYTES, Purpose, View, is_wrapped};
 use estafette_mime::{Field, HeaderBlock, Kind, Part, PartRef, Structure, decode_text, decode_words, fields};
 use estafette_storage::{Blob, BlobHash, CHUNK_BYTES, Store};
+use estafette_types::EmailId;
 use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
@@ -50,6 +53,8 @@ pub struct Source<'a> {
 pub struct Content<'a> {
     source: Source<'a>,
     hash: BlobHash,
+    /// The email whose files count as part of the body.
+    email: Option<EmailId>,
     structure: Option<Arc<Structure>>,
     blob: Option<Blob>,
     /// The bytes that were read last, with their offset.
@@ -68,6 +73,7 @@ impl<'a> Content<'a> {
         Content {
             source,
             hash,
+            email: None,
             structure: None,
             blob: None,
             window: (0, Bytes::new()),
@@ -76,6 +82,11 @@ impl<'a> Content<'a> {
             is_view: false,
             bytes_read: 0,
         }
+    }
+
+    /// Like [`Content::new`], and includes the texts that were extracted from the files of an email.
+    pub fn of_email(source: Source<'a>, email: EmailId, hash: BlobHash) -> Content<'a> {
+        Content { email: Some(email), ..Content::new(source, hash) }
     }
 
     /// The bytes that were read for it.
@@ -142,17 +153,33 @@ impl<'a> Content<'a> {
             || self.file_names(found)?)
     }
 
-    /// Offers each decoded text part, and each header of attached messages.
-    pub fn body(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
-        self.texts(&mut |text, _| found(text))
+    /// The texts of its files. They are rows, so they can be read even if the message is in the cold tier.
+    pub(crate) fn files(&mut self) -> Result<Vec<FileText>, Error> {
+        let Some(email) = self.email else { return Ok(Vec::new()) };
+        let files = extracted::texts(self.source.store, self.source.at, email)?;
+        let bytes: usize = files.iter().map(|file| file.text.len()).sum();
+        self.bytes_read = self.bytes_read.saturating_add(bytes as u64);
+        Ok(files)
     }
 
-    /// Like [`Content::body`], but without HTML markup.
+    /// Offers the text of each file.
+    pub(crate) fn file_texts(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
+        Ok(self.files()?.iter().any(|file| found(&file.text)))
+    }
+
+    /// Offers the text of each file, each decoded text part, and each header of attached messages. An HTML
+    /// part is offered as it is written and as it is shown, where `r&eacute;union` is a word.
+    pub fn body(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
+        Ok(self.file_texts(found)?
+            || self.texts(&mut |text, is_html| found(text) || (is_html && found(&visible_text(text))))?)
+    }
+
+    /// Like [`Content::body`], but without HTML markup and files.
     pub(crate) fn visible_body(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
         self.texts(&mut |text, is_html| if is_html { found(&visible_text(text)) } else { found(text) })
     }
 
-    /// Like [`Content::body`], and also says whether each text is HTML.
+    /// Offers each decoded text as it is written, and says whether it is HTML.
     pub(crate) fn texts(&mut self, found: &mut dyn FnMut(&str, bool) -> bool) -> Result<bool, Error> {
         if let Some(view) = self.view()? {
             return view.texts(found);
@@ -263,7 +290,7 @@ impl<'a> Content<'a> {
             if from < at { self.bytes(from..at).map_err(|error| failed = Some(error)).ok() } else { None }
         });
         let text = decode_text(part, pieces, TEXT_MAX_BYTES).text;
-        failed.map_or(Ok(text), Err)
+        failed.map_or_else(|| Ok(without_encoded_data(text)), Err)
     }
 }
 

@@ -4,6 +4,7 @@
 
 use crate::error::Damaged;
 use crate::manifest::{Segment, SegmentRows};
+use crate::pairs::{self, Occurrence, PAIR_BYTES, Pair, Pairs};
 use crate::rows::{self, Part, put_bytes, put_number};
 use crate::sort::{self, Column};
 use crate::vocabulary::{WORD_BYTES, sort_prefix};
@@ -21,6 +22,8 @@ pub(crate) struct Draft {
     /// Ascending, and fewer than 65,536.
     pub(crate) emails: Vec<EmailId>,
     pub(crate) words: Encoders,
+    /// The pairs of the words of [`Field::Body`], by their numbers in its list.
+    pub(crate) pairs: Vec<Occurrence>,
     /// By the number of the column.
     keys: [Vec<u8>; Column::ALL.len()],
     pub(crate) unreadable: Option<EmailId>,
@@ -55,7 +58,13 @@ impl Draft {
         for (at, segment) in segments.iter().enumerate() {
             ordinals.push(draft.merge_emails(*segment, &exists).map_err(|Damaged| DamagedAt(at))?);
         }
-        Field::ALL.into_iter().try_for_each(|field| draft.merge_words(field, segments, &ordinals))?;
+        let mut numbers = vec![Vec::new(); segments.len()];
+        Field::ALL
+            .into_iter()
+            .try_for_each(|field| draft.merge_words(field, segments, &ordinals, &mut numbers))?;
+        for (at, ((segment, ordinals), numbers)) in segments.iter().zip(&ordinals).zip(&numbers).enumerate() {
+            draft.merge_pairs(*segment, ordinals, numbers).map_err(|Damaged| DamagedAt(at))?;
+        }
         Ok(draft)
     }
 
@@ -75,11 +84,42 @@ impl Draft {
         Ok(ordinals)
     }
 
+    /// `numbers` holds the new number of each word of the segment's body.
+    fn merge_pairs(
+        &mut self,
+        from: SegmentRows<'_>,
+        ordinals: &Renumbering,
+        numbers: &[u32],
+    ) -> Result<(), Damaged> {
+        if !from.segment.has_pairs() {
+            return Ok(());
+        }
+        let postings_row = from.read(Part::Postings(Field::Body))?;
+        let pairs_row = from.read(Part::Pairs)?;
+        let mut postings = Postings::new(&postings_row)?;
+        let mut pairs = Pairs::new(&pairs_row)?;
+        let mut emails = Vec::new();
+        let number = |old: u32| numbers.get(old as usize).copied().ok_or(Damaged);
+        for owner in (0_u32..).take(numbers.len()) {
+            postings.list(owner as usize, &mut emails)?;
+            pairs.read(owner, &emails, |pair, old| {
+                if let Some(ordinal) = ordinals.get(usize::from(old)).ok_or(Damaged)? {
+                    let pair = Pair { left: number(pair.left)?, right: number(pair.right)?, ..pair };
+                    self.pairs.push(Occurrence::new(pair, *ordinal));
+                }
+                Ok(())
+            })?;
+        }
+        Ok(())
+    }
+
+    /// For [`Field::Body`], `numbers` gets the new number of each word of each segment.
     fn merge_words(
         &mut self,
         field: Field,
         segments: &[SegmentRows<'_>],
         ordinals: &[Renumbering],
+        numbers: &mut [Vec<u32>],
     ) -> Result<(), DamagedAt> {
         let mut rows = Vec::new();
         for (at, (from, ordinals)) in segments.iter().zip(ordinals).enumerate() {
@@ -101,6 +141,9 @@ impl Draft {
             kept.clear();
             for (_, _, source) in equal {
                 let Some((at, ordinals, postings)) = sources.get_mut(*source) else { continue };
+                if let Some(numbers) = numbers.get_mut(*at).filter(|_| field == Field::Body) {
+                    numbers.push(self.words.body_words.next_word());
+                }
                 let keep = |old: usize| {
                     let Some(new) = ordinals.get(old).ok_or(Damaged)? else { return Ok(()) };
                     (kept.last() < Some(new)).then(|| kept.push(*new)).ok_or(Damaged)
@@ -130,13 +173,17 @@ impl Draft {
         put(Part::Emails, &ids);
         let mut fields = Fields::default();
         let most_words = self.words.most_words();
+        let pair_memory = PAIR_BYTES * self.pairs.len();
+        if self.words.body_words.next_word() > 0 {
+            put(Part::Pairs, &pairs::encode(self.pairs, &self.words.body_words));
+        }
         for (field, list, postings) in self.words.finish() {
             put(Part::Words(field), &list);
             put(Part::Postings(field), &postings);
             fields = fields.with(field.into());
         }
         Column::ALL.into_iter().zip(&self.keys).for_each(|(column, row)| put(Part::Keys(column), row));
-        let memory = MERGE_COPIES * bytes + WORD_BYTES * most_words;
+        let memory = MERGE_COPIES * bytes + WORD_BYTES * most_words + pair_memory;
         let [bytes, memory] = [bytes, memory].map(|size| u32::try_from(size).unwrap_or(u32::MAX));
         Segment {
             number,
@@ -149,6 +196,7 @@ impl Draft {
             unreadable: self.unreadable,
             is_stale: false,
             fields,
+            version: Some(rows::VERSION),
         }
     }
 }

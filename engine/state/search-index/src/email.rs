@@ -1,16 +1,16 @@
 //! Filters the emails of an account as `Email/query` does (RFC 8621 §4.4.1).
 //!
-//! A search text consists of words and quoted phrases. Each must occur as a substring, folded as in
-//! IMAP. Unlike there, HTML markup is ignored, and any white space matches a space.
+//! A search text consists of words and quoted phrases. Each must occur as a substring, once both are
+//! folded. Unlike in IMAP, accents and HTML markup are ignored, and any white space matches a space.
 
 use crate::content::{Content, Source};
 use crate::error::Error;
-use crate::filter::Filter;
+use crate::filter::{Filter, Reading};
 use crate::reader::{Candidates, Reader, Verdict};
-use crate::snippet::{self, Snippet};
+use crate::snippet::{self, Snippet, Terms};
 use crate::words::Field;
+use estafette_fold::{fold, fold_keeping_accents, without_accents};
 use estafette_mailbox::{Email, cold};
-use estafette_mime::fold;
 use estafette_types::EmailId;
 
 /// The maximum number of words and phrases in a filter.
@@ -31,7 +31,7 @@ pub enum TextField {
     Bcc,
     /// The Subject header.
     Subject,
-    /// The text parts.
+    /// The text parts, and the texts of PDF and office files.
     Body,
     /// The names of the attachments.
     FileName,
@@ -125,7 +125,7 @@ impl<C> EmailSearch<'_, C> {
         other: &mut dyn FnMut(&C, &Email) -> Result<bool, E>,
         may_read: &dyn Fn() -> Result<(), E>,
     ) -> Result<bool, E> {
-        let content = &mut Content::new(self.source, email.blob);
+        let content = &mut Content::of_email(self.source, email.id, email.blob);
         let mut holds = |node: &Node<C>| node.matches(content, &mut |one| other(one, email), may_read);
         Ok(match self.candidates.verdict(email.id) {
             Verdict::Excluded => false,
@@ -134,19 +134,16 @@ impl<C> EmailSearch<'_, C> {
         })
     }
 
-    /// Marks the words and phrases of the filter in the subject and the body (RFC 8621 §5). The body
-    /// of a cold email is not read.
+    /// Marks the words and phrases of the filter in the subject, the body and a file (RFC 8621 §5).
+    /// The body of a cold email is not read.
     ///
     /// # Errors
     /// [`Error`] if the message cannot be read.
     pub fn snippet(&self, email: &Email) -> Result<Snippet, Error> {
-        let mut subject = Vec::new();
-        let mut body = Vec::new();
-        self.texts.collect_terms(false, &mut subject, &mut body);
-        if cold::email(self.source.store, self.source.at, email.id)?.is_some() {
-            body.clear();
-        }
-        snippet::snippet(&mut Content::new(self.source, email.blob), &subject, &body)
+        let mut terms = Terms::default();
+        self.texts.collect_terms(false, &mut terms);
+        let is_cold = cold::email(self.source.store, self.source.at, email.id)?.is_some();
+        snippet::snippet(&mut Content::of_email(self.source, email.id, email.blob), &terms, is_cold)
     }
 }
 
@@ -173,6 +170,10 @@ impl<C: Clone> Node<C> {
             EmailFilter::Text(TextField::Bcc, text) => (header("Bcc"), text.as_str()),
             EmailFilter::Text(TextField::Subject, text) => (header("Subject"), text.as_str()),
         };
+        // Such a text has no terms, but it must not match every email like the empty one.
+        if is_invisible(text) {
+            return Ok(Node::Or(Vec::new()));
+        }
         let mut terms: Vec<String> = terms(text).take(TERMS_MAX + 1).collect();
         if terms.is_empty() && matches!(filter, EmailFilter::Header(..)) {
             // Every value contains the empty text, so this tests whether the header exists.
@@ -211,13 +212,14 @@ impl<C> Node<C> {
             Node::Not(one) => one.words().negated(),
             Node::Other(_) => Filter::default(),
             Node::Terms(place, terms) => Filter::all_of(terms.iter().map(|term| {
-                use Field::{Bcc, Body, Cc, FileNames, From, Rendered, Subject, To};
+                use Field::{Bcc, Cc, FileNames, From, Subject, To};
                 match place {
                     Place::Header(name) => Filter::header_words(name, term),
                     Place::FileNames => Filter::words(&[FileNames], term),
-                    Place::Body => Filter::words(&[Body, Rendered], term),
+                    Place::Body => Filter::in_body(term, Reading::Jmap),
                     Place::Anywhere => {
-                        Filter::words(&[Subject, From, To, Cc, Bcc, FileNames, Body, Rendered], term)
+                        let others = Filter::words(&[Subject, From, To, Cc, Bcc, FileNames], term);
+                        Filter::any_of([Filter::in_body(term, Reading::Jmap), others])
                     }
                 }
             })),
@@ -249,22 +251,26 @@ impl<C> Node<C> {
         }
     }
 
-    /// Collects the terms that a match may have in its subject and in its body.
-    fn collect_terms<'a>(&'a self, is_negated: bool, subject: &mut Vec<&'a str>, body: &mut Vec<&'a str>) {
+    /// Collects the terms that a match may have in its subject, its body and the names of its files.
+    fn collect_terms<'a>(&'a self, is_negated: bool, all: &mut Terms<'a>) {
         match self {
             Node::And(nodes) | Node::Or(nodes) => {
-                nodes.iter().for_each(|node| node.collect_terms(is_negated, subject, body));
+                nodes.iter().for_each(|node| node.collect_terms(is_negated, all));
             }
-            Node::Not(one) => one.collect_terms(!is_negated, subject, body),
+            Node::Not(one) => one.collect_terms(!is_negated, all),
             Node::Terms(place, terms) if !is_negated => {
                 let terms = || terms.iter().map(String::as_str).filter(|term| !term.is_empty());
                 match place {
-                    Place::Header(name) if name.eq_ignore_ascii_case("Subject") => subject.extend(terms()),
-                    Place::Header(_) | Place::FileNames => {}
-                    Place::Body => body.extend(terms()),
+                    Place::Header(name) if name.eq_ignore_ascii_case("Subject") => {
+                        all.subject.extend(terms())
+                    }
+                    Place::Header(_) => {}
+                    Place::FileNames => all.file_names.extend(terms()),
+                    Place::Body => all.body.extend(terms()),
                     Place::Anywhere => {
-                        subject.extend(terms());
-                        body.extend(terms());
+                        all.subject.extend(terms());
+                        all.body.extend(terms());
+                        all.file_names.extend(terms());
                     }
                 }
             }
@@ -276,25 +282,32 @@ impl<C> Node<C> {
 fn has_terms(content: &mut Content<'_>, place: &Place, terms: &[String]) -> Result<bool, Error> {
     let mut missing: Vec<&str> = terms.iter().map(String::as_str).collect();
     let found = &mut |text: &str| {
-        let text = fold(text);
+        let text = fold_keeping_accents(text);
         // Only a phrase is affected by the amount of white space.
         let text = if missing.iter().any(|term| term.contains(' ')) { collapsed(&text).into() } else { text };
+        let text = without_accents(&text);
         missing.retain(|term| !text.contains(term));
         missing.is_empty()
     };
     match place {
         Place::Header(name) => content.header(name, found),
         Place::FileNames => content.file_names(found),
-        Place::Body => content.visible_body(found),
+        Place::Body => Ok(content.file_texts(found)? || content.visible_body(found)?),
         Place::Anywhere => {
             for name in ["Subject", "From", "To", "Cc", "Bcc"] {
                 if content.header(name, found)? {
                     return Ok(true);
                 }
             }
-            Ok(content.file_names(found)? || content.visible_body(found)?)
+            Ok(content.file_texts(found)? || content.file_names(found)? || content.visible_body(found)?)
         }
     }
+}
+
+/// Whether a word or a phrase consists of characters that the folding drops, and the text has no other.
+fn is_invisible(text: &str) -> bool {
+    let is_blank = |text: &str| text.chars().all(|c| c.is_whitespace() || matches!(c, '"' | '\''));
+    !is_blank(text) && terms(text).next().is_none()
 }
 
 /// The text with single spaces between its words.
@@ -308,15 +321,18 @@ fn collapsed(text: &str) -> String {
 }
 
 /// The folded words and phrases of a search text. A quote opens a phrase only at the start of a word,
-/// so that an apostrophe is an ordinary character.
+/// so that an apostrophe is an ordinary character. Some clients append `*` to each word to find its longer
+/// forms, which a substring does anyway.
 fn terms(mut text: &str) -> impl Iterator<Item = String> {
     let raw = std::iter::from_fn(move || {
         text = text.trim_start();
         let first = text.chars().next()?;
         let quoted = text.strip_prefix(['"', '\'']).and_then(|rest| phrase(rest, first));
+        let quoted = quoted.map(|(phrase, rest)| (phrase, rest.trim_start_matches('*')));
         let (term, rest) = quoted.unwrap_or_else(|| {
             let (word, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
-            (word.to_owned(), rest)
+            let stem = Some(word.trim_end_matches('*')).filter(|stem| !stem.is_empty());
+            (stem.unwrap_or(word).to_owned(), rest)
         });
         text = rest;
         Some(term)
@@ -344,11 +360,9 @@ mod tests {
     #[test]
     fn texts_are_split_into_words_and_phrases() {
         let split = |text| terms(text).collect::<Vec<_>>();
-        assert_eq!(
-            split(" One \"two  THREE\"l'été 'a b'"),
-            ["one", "two three", "l'e\u{301}te\u{301}", "a b"]
-        );
+        assert_eq!(split(" One \"two  THREE\"l'été 'a b'"), ["one", "two three", "l'ete", "a b"]);
         assert_eq!(split(r#""say \"hi\" \\ \n" "" "open end"#), [r#"say "hi" \ \n"#, "\"open", "end"]);
+        assert_eq!(split(r#"zebra* a*b * "c*" "d e"*"#), ["zebra", "a*b", "*", "c*", "d e"]);
         assert_eq!(split("東京\u{3000}大阪"), ["東京", "大阪"]);
     }
 }

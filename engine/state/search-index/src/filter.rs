@@ -2,14 +2,20 @@
 //!
 //! A filter has three results for an email: it matches, it does not, or it must be read. A search
 //! string that is a single word occurs in a text exactly if it occurs in one of the text's words, so
-//! the index decides it. Of any other string, the index can only say that a word is missing.
+//! the index decides it. In a body, the same holds for two words and their [pair](crate::pairs). Of any other
+//! string, the index can only say that a word or a pair is missing.
+//!
+//! A string with accents finds only the words with the same accents. Callers that ignore accents remove them.
 
 use crate::error::Damaged;
 use crate::manifest::SegmentRows;
 use crate::opaque::is_opaque;
+use crate::pairs::{Pairs, can_pair};
+use crate::pattern::{Pattern, refolded};
 use crate::rows::Part;
-use crate::words::{Field, Fields, Ordinals, Pattern, Postings, has_empty_word, pieces};
+use crate::words::{Field, Fields, Ordinals, Postings, has_empty_word, is_separator, pieces};
 use bytes::Bytes;
+use estafette_fold::has_accents;
 use estafette_mime::Folded;
 use std::cmp::Reverse;
 
@@ -27,10 +33,25 @@ enum Node {
     #[default]
     Unknown,
     /// The pattern matches a word in one of the fields.
-    Word(Fields, Box<Pattern>),
+    Word(Fields, Pattern),
+    /// The patterns match the words of a pair in the body.
+    Pair(Pattern, Pattern, Reading),
+    /// The first filter applies to the segments that have pairs, and the second to those of version 0.1.0.
+    ByVersion(Box<[Filter; 2]>),
+    /// Possible for the [late](crate::late) emails, and false for the others.
+    Late,
     And(Vec<Filter>),
     Or(Vec<Filter>),
     Not(Box<Filter>),
+}
+
+/// How a protocol reads a body.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reading {
+    /// With the source of HTML parts. A space matches only a space.
+    Imap,
+    /// Without markup. A space matches any white space.
+    Jmap,
 }
 
 impl Filter {
@@ -42,7 +63,7 @@ impl Filter {
 
     /// A text of [`crate::Content::body`] contains the text.
     pub fn body(text: &Folded) -> Filter {
-        Filter::words(&[Field::Body, Field::Markup], text.as_str())
+        Filter::in_body(text.as_str(), Reading::Imap)
     }
 
     /// A text of [`crate::Content::headers`] or [`crate::Content::body`] contains the text.
@@ -56,7 +77,8 @@ impl Filter {
     /// No message matches, but the index cannot rule out one of which it lacks words.
     pub(crate) fn unmatched() -> Filter {
         // The words of the index are folded.
-        Filter(Node::Word(Fields::of(&Field::ALL), Box::new(Pattern::new(b"NONE", true, true))))
+        let fields: Vec<Field> = Field::ALL.into_iter().filter(|field| *field != Field::Awaited).collect();
+        Filter(Node::Word(Fields::of(&fields), Pattern::new(b"NONE", true, true))).or_late()
     }
 
     /// All of the filters hold.
@@ -108,14 +130,58 @@ impl Filter {
         words.sort_by_key(|(_, word)| Reverse(word.len()));
         let patterns =
             words.iter().take(PATTERNS_MAX).map(|(at, word)| Pattern::new(word, *at > 0, *at < last));
-        let all = Filter::all_of(patterns.map(|one| Filter(Node::Word(Fields::of(fields), Box::new(one)))));
+        let all = Filter::all_of(patterns.map(|one| Filter(Node::Word(Fields::of(fields), one))));
         if last == 0 { all } else { all.necessary() }
     }
 
+    /// Leaves the decision open for the emails of whose files the segment lacks the words.
+    fn or_late(self) -> Filter {
+        if self.is_selective() { Filter::any_of([self, Filter(Node::Late)]) } else { self }
+    }
+
+    /// A text of the body or of a file contains `folded`.
+    pub(crate) fn in_body(folded: &str, reading: Reading) -> Filter {
+        Filter::in_indexed_body(folded, reading).or_late()
+    }
+
+    fn in_indexed_body(folded: &str, reading: Reading) -> Filter {
+        let fields: &[Field] = match reading {
+            Reading::Imap => &[Field::Body, Field::Rendered, Field::Markup],
+            Reading::Jmap => &[Field::Body, Field::Rendered],
+        };
+        let words: Vec<&[u8]> = pieces(folded).collect();
+        let pattern = |at: usize, word: &[u8]| Pattern::new(word, at > 0, at + 1 < words.len());
+        let separators = folded.bytes().filter(|byte| is_separator(*byte));
+        let neighbours = words.array_windows().zip(separators).enumerate();
+        let pairs: Vec<_> = neighbours
+            .filter(|(_, ([left, right], separator))| *separator == b' ' && can_pair(left, right))
+            .take(PATTERNS_MAX)
+            .collect();
+        if pairs.is_empty() {
+            return Filter::words(fields, folded);
+        }
+        let mut all = Vec::new();
+        for (at, ([left, right], _)) in &pairs {
+            let mut places = vec![Filter(Node::Pair(pattern(*at, left), pattern(at + 1, right), reading))];
+            if reading == Reading::Imap {
+                let written = Pattern::new(&[*left, *right].join(&b' '), false, false);
+                places.push(Filter(Node::Word(Field::Markup.into(), written)));
+            }
+            all.push(Filter::any_of(places));
+        }
+        let is_paired = |at: usize| pairs.iter().any(|(left, _)| at == *left || at == left + 1);
+        let single = words.iter().enumerate().filter(|(at, word)| !word.is_empty() && !is_paired(*at));
+        let word = |(at, word): (usize, &&[u8])| Filter(Node::Word(Fields::of(fields), pattern(at, word)));
+        all.extend(single.take(PATTERNS_MAX).map(word));
+        // A word without accents finds both forms, although the string as a whole may have some.
+        let is_exact = words.len() == 2 && !has_accents(folded);
+        let paired = if is_exact { Filter::all_of(all) } else { Filter::all_of(all).necessary() };
+        Filter(Node::ByVersion(Box::new([paired, Filter::words(fields, folded)])))
+    }
+
     /// Evaluates the filter on the emails of a segment.
-    pub(crate) fn select(&self, segment: SegmentRows<'_>) -> Result<Selection, Damaged> {
-        Lookup { segment, words: Default::default(), postings: Default::default(), left: LOOKUPS_MAX }
-            .run(self)
+    pub(crate) fn select(&self, segment: SegmentRows<'_>, late: &Ordinals) -> Result<Selection, Damaged> {
+        Lookup { segment, late, rows: Vec::new(), left: LOOKUPS_MAX }.run(self)
     }
 }
 
@@ -130,8 +196,8 @@ pub(crate) struct Selection {
 /// The evaluation of a filter on one segment. Each row is read and verified at most once.
 struct Lookup<'a> {
     segment: SegmentRows<'a>,
-    words: [Option<Bytes>; Field::ALL.len()],
-    postings: [Option<Bytes>; Field::ALL.len()],
+    late: &'a Ordinals,
+    rows: Vec<(Part, Bytes)>,
     left: usize,
 }
 
@@ -145,7 +211,16 @@ impl Lookup<'_> {
                 self.left -= 1;
                 self.find(*fields, pattern)?
             }
-            Node::Word(..) | Node::Unknown => Selection { proven: none(), possible: all() },
+            Node::Pair(left, right, reading) if self.left > 1 => {
+                self.left -= 2;
+                self.find_pair(left, right, *reading)?
+            }
+            Node::ByVersion(filters) => {
+                let [current, outdated] = &**filters;
+                self.run(if self.segment.segment.is_outdated() { outdated } else { current })?
+            }
+            Node::Word(..) | Node::Pair(..) | Node::Unknown => Selection { proven: none(), possible: all() },
+            Node::Late => Selection { proven: none(), possible: self.late.clone() },
             Node::And(filters) => {
                 let mut found = Selection { proven: all(), possible: all() };
                 for filter in filters {
@@ -173,27 +248,70 @@ impl Lookup<'_> {
         })
     }
 
+    fn row(&mut self, part: Part) -> Result<Bytes, Damaged> {
+        if let Some((_, row)) = self.rows.iter().find(|(known, _)| *known == part) {
+            return Ok(row.clone());
+        }
+        let mut row = self.segment.read(part)?;
+        if matches!(part, Part::Words(_)) && self.segment.segment.is_outdated() && !row.is_ascii() {
+            row = refolded(&row).into();
+        }
+        self.rows.push((part, row.clone()));
+        Ok(row)
+    }
+
     fn find(&mut self, fields: Fields, pattern: &Pattern) -> Result<Selection, Damaged> {
         let segment = self.segment;
-        let cached = |rows: &mut [Option<Bytes>], field: Field, part: Part| -> Result<Bytes, Damaged> {
-            match rows.get_mut(field as usize).ok_or(Damaged)? {
-                Some(row) => Ok(row.clone()),
-                unread => Ok(unread.insert(segment.read(part)?).clone()),
-            }
-        };
         let mut proven = Ordinals::none(segment.len());
         let mut possible = Ordinals::none(segment.len());
         for field in fields.iter().filter(|field| segment.segment.fields.has(*field)) {
-            let list = cached(&mut self.words, field, Part::Words(field))?;
+            let list = self.row(Part::Words(field))?;
             let mut words = pattern.matches(&list).peekable();
             if words.peek().is_some() {
-                let row = cached(&mut self.postings, field, Part::Postings(field))?;
+                let row = self.row(Part::Postings(field))?;
                 let mut postings = Postings::new(&row)?;
                 for word in words {
                     let found = if word == 0 && has_empty_word(&list) { &mut possible } else { &mut proven };
-                    postings.read(word, |ordinal| found.insert(ordinal))?;
+                    postings.add_to(word, found)?;
                 }
             }
+        }
+        possible.unite(&proven);
+        Ok(Selection { proven, possible })
+    }
+
+    fn find_pair(&mut self, left: &Pattern, right: &Pattern, reading: Reading) -> Result<Selection, Damaged> {
+        let mut proven = Ordinals::none(self.segment.len());
+        let mut possible = Ordinals::none(self.segment.len());
+        if !self.segment.segment.has_pairs() {
+            return Ok(Selection { proven, possible });
+        }
+        let list = self.row(Part::Words(Field::Body))?;
+        let lefts: Vec<usize> = left.matches(&list).collect();
+        let rights: Vec<usize> = right.matches(&list).collect();
+        if lefts.is_empty() || rights.is_empty() {
+            return Ok(Selection { proven, possible });
+        }
+        let mut owners = [lefts.as_slice(), &rights].concat();
+        owners.sort_unstable();
+        owners.dedup();
+        let postings_row = self.row(Part::Postings(Field::Body))?;
+        let pairs_row = self.row(Part::Pairs)?;
+        let mut postings = Postings::new(&postings_row)?;
+        let mut pairs = Pairs::new(&pairs_row)?;
+        let mut emails = Vec::new();
+        let has = |words: &[usize], word: u32| words.binary_search(&(word as usize)).is_ok();
+        for owner in owners {
+            if owner == 0 && has_empty_word(&list) {
+                postings.add_to(owner, &mut possible)?;
+                continue;
+            }
+            postings.list(owner, &mut emails)?;
+            pairs.read(u32::try_from(owner).map_err(|_| Damaged)?, &emails, |pair, ordinal| {
+                let is_joined = !pair.is_loose || reading == Reading::Jmap;
+                let is_wanted = is_joined && has(&lefts, pair.left) && has(&rights, pair.right);
+                if is_wanted { proven.insert(ordinal.into()) } else { Ok(()) }
+            })?;
         }
         possible.unite(&proven);
         Ok(Selection { proven, possible })

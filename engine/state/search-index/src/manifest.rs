@@ -5,10 +5,10 @@
 
 use crate::error::{Damaged, Error};
 use crate::rows::{self, Cursor, Part};
-use crate::words::Fields;
+use crate::words::{Field, Fields};
 use bytes::Bytes;
+use estafette_fold::FOLD_TABLES;
 use estafette_mailbox::{AccountView, EmailRow};
-use estafette_mime::FOLD_TABLES;
 use estafette_record::{Decode, Encode};
 use estafette_storage::{Batch, Family};
 use estafette_types::EmailId;
@@ -54,6 +54,24 @@ pub(crate) struct Segment {
     #[n(8)] pub(crate) is_stale: bool,
     /// The fields that have words. The others have no rows.
     #[n(9)] pub(crate) fields: Fields,
+    /// The [version](rows::VERSION) with which it was built. Those of 0.1.0 have none.
+    #[n(10)] pub(crate) version: Option<u8>,
+}
+
+impl Segment {
+    /// Whether it has the words of version 0.1.0, and no pairs. It is then neither merged nor sent.
+    pub(crate) fn is_outdated(&self) -> bool {
+        self.version != Some(rows::VERSION)
+    }
+
+    /// Whether it is as a rebuild would make it.
+    pub(crate) fn is_current(&self) -> bool {
+        !self.is_stale && !self.is_outdated()
+    }
+
+    pub(crate) fn has_pairs(&self) -> bool {
+        self.fields.has(Field::Body) && !self.is_outdated()
+    }
 }
 
 impl Manifest {
@@ -165,7 +183,7 @@ impl<'a> SegmentRows<'a> {
         let payload = match self.origin {
             Origin::Snapshot(view) => rows::read(view.rows(), &part.key(view.at(), self.segment.number))?,
             Origin::Memory(payloads) => {
-                let mut all = Part::all(self.segment.fields).zip(payloads);
+                let mut all = Part::all(self.segment).zip(payloads);
                 all.find(|(one, _)| *one == part).map(|(_, payload)| payload.clone())
             }
         };

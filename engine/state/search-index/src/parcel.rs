@@ -9,8 +9,8 @@ use crate::manifest::{Segment, SegmentRows, emails_in};
 use crate::outline;
 use crate::rows::{self, Part};
 use bytes::Bytes;
+use estafette_fold::FOLD_TABLES;
 use estafette_mailbox::{AccountRef, AccountView};
-use estafette_mime::FOLD_TABLES;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{Batch, BlobHash, Family};
 use estafette_types::{AccountId, EmailId};
@@ -76,7 +76,7 @@ pub(crate) fn seal_key(account: AccountId) -> Vec<u8> {
 impl Parcel {
     /// Whether a segment may be sent. A receiver might be able to read a message that this node cannot.
     pub(crate) fn can_hold(segment: &Segment) -> bool {
-        !segment.is_stale && segment.unreadable.is_none() && segment.bytes <= ROWS_MAX_BYTES
+        segment.is_current() && segment.unreadable.is_none() && segment.bytes <= ROWS_MAX_BYTES
     }
 
     /// Packs a segment with the outlines from the ID `from` on.
@@ -100,7 +100,7 @@ impl Parcel {
     pub(crate) fn unseal(account: AccountId, sealed: &Bytes) -> Result<Parcel, Damaged> {
         let encoded = rows::unseal(&seal_key(account), sealed)?;
         let parcel: Parcel = estafette_record::decode(&encoded).map_err(|_| Damaged)?;
-        let is_complete = parcel.payloads.len() == Part::all(parcel.segment.fields).count();
+        let is_complete = parcel.payloads.len() == Part::all(&parcel.segment).count();
         if is_complete && Parcel::can_hold(&parcel.segment) { Ok(parcel) } else { Err(Damaged) }
     }
 
@@ -118,7 +118,7 @@ impl Parcel {
 
     /// Adds the rows to `batch` as they are, and returns the entry for the manifest.
     pub(crate) fn write(&self, at: AccountRef, number: u64, batch: &mut Batch) -> Segment {
-        for (part, payload) in Part::all(self.segment.fields).zip(&self.payloads) {
+        for (part, payload) in Part::all(&self.segment).zip(&self.payloads) {
             let key = part.key(at, number);
             batch.put(Family::Search, &key, rows::seal(&key, payload));
         }

@@ -4,6 +4,7 @@
 use crate::content::{Content, Source};
 use crate::error::{Damaged, Error};
 use crate::filter::{Filter, Selection};
+use crate::late::Late;
 use crate::manifest::{Manifest, SegmentRows};
 use crate::parcel::{Offer, Parcel};
 use crate::rows::Part;
@@ -19,6 +20,7 @@ pub struct Reader<'a> {
     view: &'a AccountView,
     manifest: Manifest,
     is_damaged: bool,
+    has_late_texts: bool,
 }
 
 /// What a reader asks of the writer.
@@ -26,6 +28,8 @@ pub struct Reader<'a> {
 pub enum Need {
     /// Enough emails for a segment are not indexed.
     Update,
+    /// A segment lacks the texts of many files.
+    Review,
     /// A row is damaged.
     Repair,
 }
@@ -71,12 +75,32 @@ impl Candidates {
 
     /// Whether an email matches, as far as the index knows.
     pub fn verdict(&self, email: EmailId) -> Verdict {
-        let range = self.unindexed.get(self.unindexed.partition_point(|range| range.end <= email.0));
-        if range.is_some_and(|range| range.contains(&email.0)) {
-            return Verdict::Possible;
+        self.verdicts()(email)
+    }
+
+    /// Like [`Candidates::verdict`], and faster for IDs that mostly ascend.
+    pub fn verdicts(&self) -> impl FnMut(EmailId) -> Verdict + '_ {
+        // The position of the first listed ID that is not below the previous one.
+        let mut at = 0;
+        move |email| {
+            if self.is_unindexed(email) {
+                return Verdict::Possible;
+            }
+            let is_below = |at: usize| self.listed.get(at).is_some_and(|(id, _)| *id < email);
+            at += usize::from(is_below(at));
+            if is_below(at) || (at > 0 && !is_below(at - 1)) {
+                at = self.listed.partition_point(|(id, _)| *id < email);
+            }
+            self.listed
+                .get(at)
+                .filter(|(id, _)| *id == email)
+                .map_or(Verdict::Excluded, |(_, verdict)| *verdict)
         }
-        let at = self.listed.binary_search_by_key(&email, |(id, _)| *id).ok();
-        at.and_then(|at| self.listed.get(at)).map_or(Verdict::Excluded, |(_, verdict)| *verdict)
+    }
+
+    fn is_unindexed(&self, email: EmailId) -> bool {
+        let range = self.unindexed.get(self.unindexed.partition_point(|range| range.end <= email.0));
+        range.is_some_and(|range| range.contains(&email.0))
     }
 
     /// Lists them in ascending order; `None` if there are more than `max`. Some may not exist.
@@ -97,13 +121,20 @@ impl<'a> Reader<'a> {
     pub fn open(view: &'a AccountView) -> Reader<'a> {
         let manifest = Manifest::read(view);
         let is_damaged = manifest.is_err();
-        Reader { view, manifest: manifest.unwrap_or_else(|Damaged| Manifest::empty(view)), is_damaged }
+        let manifest = manifest.unwrap_or_else(|Damaged| Manifest::empty(view));
+        Reader { view, manifest, is_damaged, has_late_texts: false }
     }
 
     /// What the writer should do, judging by what was read so far.
     pub fn need(&self) -> Option<Need> {
         let is_behind = self.status().unindexed >= Limits::default().batch_emails;
-        if self.is_damaged { Some(Need::Repair) } else { is_behind.then_some(Need::Update) }
+        if self.is_damaged {
+            Some(Need::Repair)
+        } else if self.has_late_texts {
+            Some(Need::Review)
+        } else {
+            is_behind.then_some(Need::Update)
+        }
     }
 
     /// Sums up the manifest.
@@ -116,7 +147,7 @@ impl<'a> Reader<'a> {
         for segment in &self.manifest.segments {
             let emails = u64::from(segment.emails.saturating_sub(segment.dropped));
             status.indexed += emails;
-            status.stale += if segment.is_stale { emails } else { 0 };
+            status.stale += if segment.is_current() { 0 } else { emails };
             status.bytes += u64::from(segment.bytes);
         }
         status
@@ -131,7 +162,11 @@ impl<'a> Reader<'a> {
         let mut found = Candidates { listed: Vec::new(), unindexed: self.manifest.gaps(self.view).collect() };
         for segment in &self.manifest.segments {
             let rows = SegmentRows::stored(self.view, segment);
-            let selected = filter.select(rows).and_then(|Selection { proven, possible }| {
+            let selected = Late::of(self.view, rows).and_then(|late| {
+                self.has_late_texts |= late.are_urgent() && !segment.is_stale;
+                filter.select(rows, &late.emails)
+            });
+            let selected = selected.and_then(|Selection { proven, possible }| {
                 if !possible.is_empty() {
                     let verdict = |at| if proven.contains(at) { Verdict::Proven } else { Verdict::Possible };
                     let emails =
@@ -162,7 +197,7 @@ impl<'a> Reader<'a> {
             return Ok(Offer::Unfit);
         }
         let rows = SegmentRows::stored(self.view, segment);
-        let Ok(payloads) = Part::all(segment.fields).map(|part| rows.read(part)).collect() else {
+        let Ok(payloads) = Part::all(segment).map(|part| rows.read(part)).collect() else {
             self.is_damaged = true;
             return Ok(Offer::Unfit);
         };

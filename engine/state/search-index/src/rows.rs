@@ -5,16 +5,19 @@
 //! - value: version (u8) ‖ payload ‖ CRC-32C of the key, the version and the payload.
 
 use crate::error::{Damaged, Error};
+use crate::manifest::Segment;
 use crate::sort::Column;
-use crate::words::{Field, Fields};
+use crate::words::Field;
 use bytes::Bytes;
 use estafette_mailbox::AccountRef;
 use estafette_storage::{Batch, Direction, Family, Read, Store};
 use estafette_types::{AccountId, ShardId};
 
-/// The version of the format, and of the words that a message yields. An index of another version
-/// is rebuilt.
-pub(crate) const VERSION: u8 = 3;
+/// The version of the format, and of the words that a message yields. An index of an unknown version
+/// is removed and built anew.
+pub(crate) const VERSION: u8 = 4;
+/// The version of 0.1.0. Its segments are read until they are rebuilt.
+const PREVIOUS_VERSION: u8 = 3;
 const CHECKSUM_BYTES: usize = 4;
 
 /// One row of a segment.
@@ -24,19 +27,22 @@ pub(crate) enum Part {
     Emails,
     Words(Field),
     Postings(Field),
+    Pairs,
     Keys(Column),
 }
 
 impl Part {
-    /// The rows of a segment that has words in `fields`.
-    pub(crate) fn all(fields: Fields) -> impl Iterator<Item = Part> {
-        let lists = fields.iter().flat_map(|field| [Part::Words(field), Part::Postings(field)]);
-        std::iter::once(Part::Emails).chain(lists).chain(Column::ALL.map(Part::Keys))
+    /// The rows of a segment.
+    pub(crate) fn all(segment: &Segment) -> impl Iterator<Item = Part> + use<> {
+        let lists = segment.fields.iter().flat_map(|field| [Part::Words(field), Part::Postings(field)]);
+        let pairs = segment.has_pairs().then_some(Part::Pairs);
+        std::iter::once(Part::Emails).chain(lists).chain(pairs).chain(Column::ALL.map(Part::Keys))
     }
 
     pub(crate) fn key(self, at: AccountRef, segment: u64) -> Vec<u8> {
         let part = match self {
             Part::Emails => 0,
+            Part::Pairs => 1,
             Part::Words(field) => 0x10 + field as u8,
             Part::Postings(field) => 0x20 + field as u8,
             Part::Keys(column) => 0x30 + column as u8,
@@ -84,7 +90,9 @@ pub(crate) fn read(rows: &impl Read, key: &[u8]) -> Result<Option<Bytes>, Damage
 pub(crate) fn unseal(key: &[u8], value: &Bytes) -> Result<Bytes, Damaged> {
     let (covered, checksum) = value.split_last_chunk::<CHECKSUM_BYTES>().ok_or(Damaged)?;
     let expected = crc32c::crc32c_append(crc32c::crc32c(key), covered);
-    if covered.first() != Some(&VERSION) || u32::from_be_bytes(*checksum) != expected {
+    if !matches!(covered.first(), Some(&(VERSION | PREVIOUS_VERSION)))
+        || u32::from_be_bytes(*checksum) != expected
+    {
         return Err(Damaged);
     }
     Ok(value.slice(1..covered.len()))

@@ -4,7 +4,7 @@
 
 use crate::content::Content;
 use crate::error::Error;
-use estafette_mime::fold;
+use estafette_fold::{continues_letter, fold};
 use std::ops::Range;
 
 /// The maximum size of a preview in bytes (RFC 8621 §5).
@@ -25,24 +25,69 @@ pub struct Snippet {
     pub subject: Option<String>,
     /// Up to 255 bytes around the first match in the body.
     pub preview: Option<String>,
+    /// The attached file that matches best.
+    pub file: Option<MatchedFile>,
 }
 
-/// The terms are folded and not empty.
-pub(crate) fn snippet(content: &mut Content<'_>, subject: &[&str], body: &[&str]) -> Result<Snippet, Error> {
-    let mut snippet = Snippet::default();
+/// An attached file whose text or name matches.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MatchedFile {
+    /// Its name as plain text, which is empty if it has none.
+    pub name: String,
+    /// Up to 255 bytes around the first match in its text.
+    pub preview: Option<String>,
+}
+
+/// The terms of a search, by the places in which they count. They are folded and not empty.
+#[derive(Default)]
+pub(crate) struct Terms<'a> {
+    pub(crate) subject: Vec<&'a str>,
+    pub(crate) body: Vec<&'a str>,
+    pub(crate) file_names: Vec<&'a str>,
+}
+
+pub(crate) fn snippet(content: &mut Content<'_>, terms: &Terms<'_>, is_cold: bool) -> Result<Snippet, Error> {
+    let Terms { subject, body, file_names } = terms;
+    let mut snippet = Snippet { file: file_by_text(content, body)?, ..Snippet::default() };
     if !subject.is_empty() {
         content.header("Subject", &mut |text| {
             snippet.subject = marked(text, subject, usize::MAX, usize::MAX);
             snippet.subject.is_some()
         })?;
     }
-    if !body.is_empty() {
+    if !body.is_empty() && !is_cold {
         content.visible_body(&mut |text| {
             snippet.preview = marked(text, body, LEAD_BYTES, PREVIEW_MAX_BYTES);
             snippet.preview.is_some()
         })?;
     }
+    if snippet.file.is_none() && !file_names.is_empty() && !is_cold {
+        content.file_names(&mut |name| {
+            let is_match = count_in(name, file_names) > 0;
+            snippet.file = is_match.then(|| MatchedFile { name: name.to_owned(), preview: None });
+            is_match
+        })?;
+    }
     Ok(snippet)
+}
+
+/// The first of the files whose text has the most terms.
+fn file_by_text(content: &mut Content<'_>, terms: &[&str]) -> Result<Option<MatchedFile>, Error> {
+    if terms.is_empty() {
+        return Ok(None);
+    }
+    let counted = content.files()?.into_iter().map(|file| (count_in(&file.text, terms), file));
+    let best = counted.rev().filter(|(count, _)| *count > 0).max_by_key(|(count, _)| *count);
+    Ok(best.map(|(_, file)| MatchedFile {
+        preview: marked(&file.text, terms, LEAD_BYTES, PREVIEW_MAX_BYTES),
+        name: file.name,
+    }))
+}
+
+/// The number of terms that a text contains.
+fn count_in(text: &str, terms: &[&str]) -> usize {
+    let text = fold(text);
+    terms.iter().filter(|term| text.contains(**term)).count()
 }
 
 /// Up to `max_bytes` of HTML, from `lead_bytes` before the first match.
@@ -86,20 +131,20 @@ fn marked(text: &str, terms: &[&str], lead_bytes: usize, max_bytes: usize) -> Op
     Some(html)
 }
 
-/// The matches of the terms, by ascending start. A character is marked if its first byte is in one.
+/// The matches of the terms, by ascending start. They cover whole letters, with their accents.
 fn marks(text: &str, terms: &[&str]) -> Vec<Range<usize>> {
     let mut folded = String::new();
-    // The offset in `text` of the character from which each byte of `folded` comes.
+    // The range in `text` of the letter from which each byte of `folded` comes.
     let mut origins = Vec::new();
-    for (at, c) in text.char_indices() {
-        if c.is_ascii() {
-            folded.push(c.to_ascii_lowercase());
-        } else {
-            folded.push_str(&fold(c.encode_utf8(&mut [0; 4])));
-        }
-        origins.resize(folded.len(), at);
+    let starts = text.char_indices().skip(1).filter(|(_, c)| !continues_letter(*c)).map(|(at, _)| at);
+    let mut start = 0;
+    for end in starts.chain([text.len()]) {
+        folded.push_str(&fold(text.get(start..end).unwrap_or_default()));
+        origins.resize(folded.len(), start..end);
+        start = end;
     }
-    let original = |(at, term): (usize, &str)| Some(*origins.get(at)?..origins.get(at + term.len() - 1)? + 1);
+    let original =
+        |(at, term): (usize, &str)| Some(origins.get(at)?.start..origins.get(at + term.len() - 1)?.end);
     let matches = terms.iter().flat_map(|term| folded.match_indices(*term).take(MARKS_MAX));
     let mut marks: Vec<Range<usize>> = matches.filter_map(original).collect();
     marks.sort_unstable_by_key(|mark| mark.start);
@@ -115,6 +160,8 @@ mod tests {
         let whole = |text, terms| marked(text, terms, usize::MAX, usize::MAX);
         let html = whole("Große <Straße> &\r\n  Café", &["strasse", "asse>", "& cafe"]);
         assert_eq!(html.unwrap(), "Große &lt;<mark>Straße&gt;</mark> <mark>&amp; Café</mark>");
+        let html = whole("L’Œu\u{ad}vre cafe\u{301} か\u{3099}き", &["l'oeuvre", "cafe", "か"]);
+        assert_eq!(html.unwrap(), "<mark>L’Œu\u{ad}vre</mark> <mark>cafe\u{301}</mark> か\u{3099}き");
         assert_eq!(whole("one", &["two"]), None);
     }
 

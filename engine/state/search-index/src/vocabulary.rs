@@ -3,10 +3,13 @@
 //! All fields share one table, so an occurrence of a word costs one lookup and no allocation. A word
 //! has one posting for each email, which names its fields. Postings are grouped by word at the end.
 
+use crate::pairs::{Occurrence, PAIR_BYTES, Pair, can_pair};
+use crate::pattern::listed_form;
 use crate::words::{Encoders, Field, Fields};
-use estafette_mime::fold_into;
+use estafette_fold::fold_keeping_accents_into;
 use foldhash::fast::RandomState;
 use smallvec::SmallVec;
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::ops::Range;
 use wide::u8x16;
@@ -19,11 +22,13 @@ const BLOCK_BYTES: usize = u64::BITS as usize;
 pub(crate) const WORD_BYTES: usize = 88;
 /// The memory that a posting takes, before and after it is grouped.
 const POSTING_BYTES: usize = 12;
-/// A longer ASCII word is taken for encoded data, such as an image in a `data:` URL.
+/// The table of one email's pairs shrinks to this size, because emptying it takes time in proportion.
+const EMAIL_PAIRS_KEPT: usize = 1024;
+/// A longer ASCII word is taken for encoded data, such as base64 in the quotation of a reply.
 const NATURAL_WORD_MAX_BYTES: usize = 32;
 /// The new encoded data at which a text is cut off. Its words would take as much space as the message,
 /// and every search would read them there too.
-const ENCODED_MAX_BYTES: usize = 16 << 10;
+const ENCODED_MAX_BYTES: usize = 48 << 10;
 
 /// The memory limit of a segment keeps these numbers far below their maximum.
 #[derive(Clone, Copy)]
@@ -52,6 +57,10 @@ pub(crate) struct Vocabulary {
     ordinal: u16,
     /// The number of postings before those of the current email.
     earlier: usize,
+    /// The pairs in the body of the current email, each with whether it is loose.
+    email_pairs: HashMap<(u32, u32), bool, RandomState>,
+    /// The pairs of the earlier emails.
+    pairs: Vec<Occurrence>,
     /// A buffer for folded text.
     folded: String,
     /// An estimate of its memory, in bytes.
@@ -61,8 +70,16 @@ pub(crate) struct Vocabulary {
 impl Vocabulary {
     /// Begins an email. The ordinals must ascend.
     pub(crate) fn begin(&mut self, ordinal: u16) {
+        self.end_email();
         self.ordinal = ordinal;
         self.earlier = self.postings.len();
+    }
+
+    fn end_email(&mut self) {
+        let occurrence =
+            |((left, right), is_loose)| Occurrence::new(Pair { left, right, is_loose }, self.ordinal);
+        self.pairs.extend(self.email_pairs.drain().map(occurrence));
+        self.email_pairs.shrink_to(EMAIL_PAIRS_KEPT);
     }
 
     /// Adds the words of a text to `field`, except those that the email has in one of `unless`.
@@ -73,19 +90,24 @@ impl Vocabulary {
             concat!("                                        ", "                                        ",);
         const { assert!(PADDING.len() == BLOCK_BYTES + SHORT_BYTES) };
         let mut folded = std::mem::take(&mut self.folded);
-        fold_into(text, &mut folded);
+        fold_keeping_accents_into(text, &mut folded);
         folded.push_str(PADDING);
         let bytes = folded.as_bytes();
         let mut encoded = 0_usize;
+        let has_pairs = matches!(field, Field::Body | Field::Markup);
+        let mut previous = None;
         let is_whole = split(bytes.get(..bytes.len() - SHORT_BYTES).unwrap_or_default(), |word| {
             let fits = self.memory + word.len() <= memory_max && encoded <= ENCODED_MAX_BYTES;
             if fits {
                 let known = self.words;
                 let len = word.len();
-                self.post(bytes.get(word.start..).unwrap_or_default(), len, field, unless);
+                let number = self.post(bytes.get(word.start..).unwrap_or_default(), len, field, unless);
                 let is_long_and_new = len > NATURAL_WORD_MAX_BYTES && self.words > known;
-                if is_long_and_new && bytes.get(word).is_some_and(<[u8]>::is_ascii) {
+                if is_long_and_new && bytes.get(word.clone()).is_some_and(<[u8]>::is_ascii) {
                     encoded += len;
+                }
+                if has_pairs && let Some(left) = previous.replace((word.clone(), number)) {
+                    self.add_pair(bytes, left, (word, number), field);
                 }
             }
             fits
@@ -94,14 +116,35 @@ impl Vocabulary {
         is_whole
     }
 
+    /// Notes two neighbouring words, each with its range in `text` and its number, if they are a pair.
+    #[inline(always)]
+    fn add_pair(&mut self, text: &[u8], left: (Range<usize>, u32), right: (Range<usize>, u32), field: Field) {
+        let part = |range: Range<usize>| text.get(range).unwrap_or_default();
+        let gap = part(left.0.end..right.0.start);
+        let is_loose = gap != b" ";
+        let is_white = !is_loose || gap.iter().all(u8::is_ascii_whitespace);
+        if !is_white || !can_pair(part(left.0.clone()), part(right.0.clone())) {
+            return;
+        }
+        if field == Field::Body {
+            let known = self.email_pairs.len();
+            *self.email_pairs.entry((left.1, right.1)).or_insert(true) &= is_loose;
+            self.memory += PAIR_BYTES * (self.email_pairs.len() - known);
+        } else if !is_loose && self.email_pairs.get(&(left.1, right.1)) != Some(&false) {
+            // Markup has few pairs that the body lacks, so they need no compact form.
+            self.post(part(left.0.start..text.len()), right.0.end - left.0.start, field, Fields::default());
+        }
+    }
+
     /// Adds the empty word, which says that some words of the field are missing.
     pub(crate) fn add_empty(&mut self, field: Field) {
         self.post(&[], 0, field, Fields::default());
     }
 
     /// Posts the first `len` bytes of `text`. A word that is not empty is followed by padding.
+    /// Returns the number of the word.
     #[inline(always)]
-    fn post(&mut self, text: &[u8], len: usize, field: Field, unless: Fields) {
+    fn post(&mut self, text: &[u8], len: usize, field: Field, unless: Fields) -> u32 {
         let new = Slot { word: self.words, last: 0 };
         let Slot { word, last } = match text.first_chunk() {
             Some(bytes) if (1..=SHORT_BYTES).contains(&len) => {
@@ -123,6 +166,7 @@ impl Vocabulary {
         {
             posting.fields = posting.fields.with(field.into());
         }
+        *word
     }
 
     /// Sorts the postings by word, by counting. Returns them with the range of each word.
@@ -149,26 +193,40 @@ impl Vocabulary {
         (grouped, ranges)
     }
 
-    /// Encodes the words in ascending order.
-    pub(crate) fn encode(&self, encoders: &mut Encoders) {
+    /// Encodes the words in ascending order. Returns the pairs, by the numbers of their words in the list.
+    pub(crate) fn encode(mut self, encoders: &mut Encoders) -> Vec<Occurrence> {
+        self.end_email();
+        let mut pairs = std::mem::take(&mut self.pairs);
         let short = self.short.iter().map(|(padded, slot)| {
             let len = SHORT_BYTES - u128::from_le_bytes(*padded).leading_zeros() as usize / 8;
-            (sort_prefix(padded), padded.get(..len).unwrap_or_default(), slot.word)
+            (listed_form(padded.get(..len).unwrap_or_default()), slot.word)
         });
-        let long = self.long.iter().map(|(word, slot)| (sort_prefix(word), word.as_slice(), slot.word));
-        let mut words: Vec<(u64, &[u8], u32)> = short.chain(long).collect();
-        words.sort_unstable_by(|one, other| one.0.cmp(&other.0).then_with(|| one.1.cmp(other.1)));
+        let long = self.long.iter().map(|(word, slot)| (listed_form(word), slot.word));
+        let mut words: Vec<(u64, Cow<'_, [u8]>, u32)> =
+            short.chain(long).map(|(word, number)| (sort_prefix(&word), word, number)).collect();
+        words.sort_unstable_by(|one, other| one.0.cmp(&other.0).then_with(|| one.1.cmp(&other.1)));
         let (grouped, ranges) = self.grouped();
         let mut ordinals = Vec::new();
+        let mut in_body = vec![0; words.len()];
         for (_, word, number) in words {
+            if let Some(place) = in_body.get_mut(number as usize) {
+                *place = encoders.body_words.next_word();
+            }
             let postings =
                 ranges.get(number as usize).and_then(|own| grouped.get(own.clone())).unwrap_or_default();
             for field in postings.iter().fold(Fields::default(), |all, one| all.with(one.1)).iter() {
                 ordinals.clear();
                 ordinals.extend(postings.iter().filter(|one| one.1.has(field)).map(|one| one.0));
-                encoders.add(field, word, &ordinals);
+                encoders.add(field, &word, &ordinals);
             }
         }
+        let listed = |number: u32| in_body.get(number as usize).copied().unwrap_or_default();
+        for occurrence in &mut pairs {
+            let pair = occurrence.pair();
+            let pair = Pair { left: listed(pair.left), right: listed(pair.right), ..pair };
+            *occurrence = Occurrence::new(pair, occurrence.ordinal());
+        }
+        pairs
     }
 }
 
@@ -232,9 +290,9 @@ mod tests {
             prop_assert!(vocabulary.add(&text, Field::Body, Fields::default(), usize::MAX));
             vocabulary.encode(&mut encoders);
             let list = encoders.finish().next().map(|(_, list, _)| list).unwrap_or_default();
-            let folded = estafette_mime::fold(&text);
-            let expected: BTreeSet<&[u8]> = pieces(&folded).filter(|word| !word.is_empty()).collect();
-            prop_assert!(listed(&list).eq(expected));
+            let folded = estafette_fold::fold_keeping_accents(&text);
+            let expected: BTreeSet<_> = pieces(&folded).filter(|word| !word.is_empty()).map(listed_form).collect();
+            prop_assert!(listed(&list).eq(expected.iter().map(|word| &**word)));
         }
     }
 }

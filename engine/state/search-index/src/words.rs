@@ -5,15 +5,17 @@
 //! Scripts without spaces need no dictionary, because the word list is searched for substrings.
 //!
 //! - The word list is NUL, then each word in ascending order, each followed by NUL. The empty word
-//!   stands for all words that were not indexed: no search rules its emails out.
+//!   stands for all words that were not indexed: no search rules its emails out. A word with accents is
+//!   [listed in both forms](crate::pattern::listed_form).
 //! - The postings are the offset (u32 LE) of every [`GROUP_WORDS`]th entry, as one string with its
 //!   length, and then one entry for each word. An entry begins with a number, whose two lowest bits
 //!   select the encoding of the ordinals.
 
+use crate::bits::{BitReader, BitWriter, rice_bits};
 use crate::error::Damaged;
+use crate::pairs::WordEmails;
 use crate::rows::{Cursor, put_bytes, put_number};
 use estafette_record::{Decode, Encode};
-use memchr::memmem::Finder;
 
 /// The number of entries between two offsets.
 const GROUP_WORDS: usize = 64;
@@ -23,6 +25,14 @@ const SINGLE: usize = 0;
 const DELTAS: usize = 1;
 /// The rest of the number is the length of a bitmap.
 const BITMAP: usize = 2;
+/// The rest of the number is the length of a Rice parameter and of the gaps between ordinals in that code.
+const RICE: usize = 3;
+/// Fewer ordinals are not worth the parameter.
+const RICE_ORDINALS_MIN: usize = 4;
+/// A bitmap is used if more than one in so many of its bits are set.
+const BITMAP_SHARE: usize = 4;
+/// The bits in which most Rice parameters fit.
+const PARAMETER_BITS: u32 = 3;
 
 /// A part of messages that has a word list of its own. The numbers are on disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,19 +47,22 @@ pub(crate) enum Field {
     /// All other headers, the names of all headers, and the headers of parts.
     Headers = 6,
     FileNames = 7,
-    /// The text parts and the headers of attached messages, as far as IMAP and JMAP agree.
+    /// The text parts without their markup, the headers of attached messages, and the texts of files.
     Body = 8,
-    /// The words that only the source of HTML parts has. IMAP searches them.
+    /// The words that only the source of HTML parts has, and likewise its pairs of words, each written with
+    /// its space. IMAP searches them.
     Markup = 9,
-    /// The words that HTML parts have only without their markup. JMAP searches them.
+    /// In a segment of version 0.1.0, the words of [`Field::Body`] that the source of HTML parts lacks.
     Rendered = 10,
+    /// Only the empty word, for the emails whose files [may still get a text](crate::late).
+    Awaited = 11,
 }
 
 impl Field {
     /// In the order of their numbers.
-    pub(crate) const ALL: [Field; 11] = {
+    pub(crate) const ALL: [Field; 12] = {
         use Field::*;
-        [Subject, From, To, Cc, Bcc, Addresses, Headers, FileNames, Body, Markup, Rendered]
+        [Subject, From, To, Cc, Bcc, Addresses, Headers, FileNames, Body, Markup, Rendered, Awaited]
     };
 
     /// The field that holds the values of a header.
@@ -96,17 +109,20 @@ impl Fields {
         })
     }
 
-    /// Leaves a word that both forms of a body have in [`Field::Body`] alone.
+    /// Leaves a word of the body out of [`Field::Markup`].
     pub(crate) fn simplified(self) -> Fields {
-        let html = Fields::of(&[Field::Markup, Field::Rendered]).0;
-        let is_shared = self.has(Field::Body) || self.0 & html == html;
-        if is_shared { Fields(self.0 & !html).with(Field::Body.into()) } else { self }
+        if self.has(Field::Body) { Fields(self.0 & !Fields::from(Field::Markup).0) } else { self }
     }
 }
 
 /// Splits folded text at each separator. Adjacent separators yield empty pieces.
 pub(crate) fn pieces(folded: &str) -> impl Iterator<Item = &[u8]> {
-    folded.as_bytes().split(|byte| byte.is_ascii() && !byte.is_ascii_alphanumeric())
+    folded.as_bytes().split(|byte| is_separator(*byte))
+}
+
+/// Whether a byte of folded text belongs to no word.
+pub(crate) fn is_separator(byte: u8) -> bool {
+    byte.is_ascii() && !byte.is_ascii_alphanumeric()
 }
 
 /// A set of ordinals of one segment.
@@ -152,6 +168,8 @@ pub(crate) struct Encoders {
     fields: [Encoder; Field::ALL.len()],
     /// A buffer for the ordinals of one word.
     body: Vec<u8>,
+    /// The emails of the words of [`Field::Body`], to which its pairs refer.
+    pub(crate) body_words: WordEmails,
 }
 
 #[derive(Default)]
@@ -168,6 +186,9 @@ impl Encoders {
         let (Some(encoder), Some(last)) = (self.fields.get_mut(field as usize), ordinals.last()) else {
             return;
         };
+        if field == Field::Body {
+            self.body_words.push(ordinals);
+        }
         let Encoder { words, list, offsets, entries } = encoder;
         let body = &mut self.body;
         list.push(0);
@@ -181,7 +202,7 @@ impl Encoders {
         let last = usize::from(*last);
         let (value, kind) = if ordinals.len() == 1 {
             (last, SINGLE)
-        } else if ordinals.len() > last / 8 {
+        } else if ordinals.len() > last / BITMAP_SHARE {
             body.resize(last / 8 + 1, 0);
             for ordinal in ordinals {
                 if let Some(byte) = body.get_mut(usize::from(ordinal / 8)) {
@@ -189,6 +210,13 @@ impl Encoders {
                 }
             }
             (body.len(), BITMAP)
+        } else if ordinals.len() >= RICE_ORDINALS_MIN {
+            let gap_bits = rice_bits(last, ordinals.len());
+            let mut bits = BitWriter::new(body);
+            bits.golomb(gap_bits, PARAMETER_BITS);
+            bits.ascending(ordinals.iter().copied().map(u32::from), gap_bits);
+            bits.finish();
+            (body.len(), RICE)
         } else {
             let mut previous = 0;
             for ordinal in ordinals {
@@ -240,6 +268,30 @@ impl<'a> Postings<'a> {
         word: usize,
         found: impl FnMut(usize) -> Result<(), Damaged>,
     ) -> Result<(), Damaged> {
+        self.seek(word)?;
+        self.read_next(found)
+    }
+
+    /// Like [`Postings::read`], and replaces the content of `ordinals`.
+    pub(crate) fn list(&mut self, word: usize, ordinals: &mut Vec<u16>) -> Result<(), Damaged> {
+        ordinals.clear();
+        self.read(word, |ordinal| u16::try_from(ordinal).map(|one| ordinals.push(one)).map_err(|_| Damaged))
+    }
+
+    /// Like [`Postings::read`], and adds the ordinals to a set.
+    pub(crate) fn add_to(&mut self, word: usize, set: &mut Ordinals) -> Result<(), Damaged> {
+        self.seek(word)?;
+        // The first byte of a number holds its lowest bits.
+        if self.rest.0.first().is_none_or(|byte| usize::from(*byte) & 3 != BITMAP) {
+            return self.read_next(|ordinal| set.insert(ordinal));
+        }
+        let bitmap = self.entry()?.1.0;
+        let own = set.0.get_mut(..bitmap.len()).ok_or(Damaged)?;
+        own.iter_mut().zip(bitmap).for_each(|(own, other)| *own |= other);
+        Ok(())
+    }
+
+    fn seek(&mut self, word: usize) -> Result<(), Damaged> {
         let group = word / GROUP_WORDS;
         if group > self.next / GROUP_WORDS {
             let offset = u32::from_le_bytes(*self.offsets.get(group).ok_or(Damaged)?);
@@ -249,7 +301,7 @@ impl<'a> Postings<'a> {
         while self.next < word {
             self.entry()?;
         }
-        self.read_next(found)
+        Ok(())
     }
 
     /// Passes the ordinals of the next word to `found`.
@@ -275,7 +327,16 @@ impl<'a> Postings<'a> {
                     }
                 }
             }
-            _ => return Err(Damaged),
+            _ => {
+                let mut bits = BitReader::new(body.0);
+                let gap_bits = u32::try_from(bits.golomb(PARAMETER_BITS)?).map_err(|_| Damaged)?;
+                let mut ordinal = 0;
+                while !bits.is_empty() {
+                    ordinal += bits.rice(gap_bits)?;
+                    found(ordinal)?;
+                    ordinal += 1;
+                }
+            }
         }
         Ok(())
     }
@@ -298,37 +359,10 @@ pub(crate) fn has_empty_word(list: &[u8]) -> bool {
     list.starts_with(&[0, 0])
 }
 
-/// One word of a search string. Where the string has a separator beside it, a word of the message
-/// must begin or end there too.
-#[derive(Clone, Debug)]
-pub(crate) struct Pattern(Finder<'static>);
-
-impl Pattern {
-    /// `word` is not empty.
-    pub(crate) fn new(word: &[u8], is_start: bool, is_end: bool) -> Pattern {
-        let edge = |is_edge: bool| if is_edge { &[0_u8][..] } else { &[] };
-        Pattern(Finder::new(&[edge(is_start), word, edge(is_end)].concat()).into_owned())
-    }
-
-    /// The numbers of the words in `list` that match, ascending, including the empty word.
-    pub(crate) fn matches<'a>(&'a self, list: &'a [u8]) -> impl Iterator<Item = usize> + 'a {
-        let lead = usize::from(self.0.needle().first() == Some(&0));
-        let mut rest = list;
-        // `number` counts the separators before `rest`.
-        let mut number = 0_usize;
-        let matches = std::iter::from_fn(move || {
-            let (before, word) = rest.split_at_checked(self.0.find(rest)? + lead)?;
-            number += memchr::memchr_iter(0, before).count();
-            rest = word.get(memchr::memchr(0, word)?..)?;
-            number.checked_sub(1)
-        });
-        has_empty_word(list).then_some(0).into_iter().chain(matches)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::pattern::Pattern;
     use proptest::collection::{btree_map, btree_set};
     use proptest::prelude::*;
 
@@ -336,7 +370,7 @@ mod tests {
         #[test]
         fn patterns_find_their_words_and_postings(
             words in btree_map("[abc]{0,6}", prop_oneof![
-                btree_set(0_u16..40, 1..30), btree_set(0_u16..4096, 1..4)], 1..300),
+                btree_set(0_u16..40, 1..30), btree_set(0_u16..4096, 1..40)], 1..300),
             wanted in "[abc]{1,4}",
             is_start: bool,
             is_end: bool,

@@ -10,6 +10,7 @@ use crate::builder::Builder;
 use crate::content::{Content, Source};
 use crate::draft::{DamagedAt, Draft};
 use crate::error::{Damaged, Error};
+use crate::late::Late;
 use crate::manifest::{Manifest, Segment, SegmentRows, emails_in};
 use crate::outline::{self, NewOutlines};
 use crate::rows::{self, Part};
@@ -58,7 +59,8 @@ impl Default for Limits {
 /// An examination of all segments. Each includes the previous ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Review {
-    /// Reads the change log, and schedules a rebuild where unreadable emails have become readable.
+    /// Reads the change log, and schedules a rebuild where unreadable emails have become readable, or
+    /// files have got their text.
     Routine,
     /// Also verifies all checksums, and drops the damaged segments.
     Verify,
@@ -86,6 +88,8 @@ pub enum Step {
     Index(EmailId),
     /// It drops a segment that ends before this ID, so that its messages are read again.
     Rebuild(EmailId),
+    /// Likewise for a segment of version 0.1.0. A segment of another replica can take its place.
+    Upgrade(EmailId),
     /// It reads no message, or does nothing.
     Other,
 }
@@ -135,8 +139,9 @@ impl<'a> Writer<'a> {
         match self.plan(limits, now_ms) {
             Some(Work::Build(gap)) => Step::Index(EmailId(gap.start)),
             Some(Work::Drop(position)) => {
-                let segment = self.manifest.segments.get(position);
-                segment.map_or(Step::Other, |segment| Step::Rebuild(EmailId(segment.range.end)))
+                let Some(segment) = self.manifest.segments.get(position) else { return Step::Other };
+                let end = EmailId(segment.range.end);
+                if segment.is_stale { Step::Rebuild(end) } else { Step::Upgrade(end) }
             }
             Some(Work::Merge(_)) | None => Step::Other,
         }
@@ -204,16 +209,24 @@ impl<'a> Writer<'a> {
         self.read_log()?;
         for (position, segment) in before.segments.iter().enumerate().rev() {
             let rows = SegmentRows::stored(self.view, segment);
-            if review >= Review::Verify && Part::all(segment.fields).any(|part| rows.read(part).is_err()) {
+            if review >= Review::Verify && Part::all(segment).any(|part| rows.read(part).is_err()) {
                 count_damage();
                 self.discard(position)?;
-            } else if (review == Review::Rebuild || self.has_recovered(segment)?)
+            } else if (review == Review::Rebuild || self.has_recovered(segment)? || self.lacks_texts(rows))
                 && let Some(segment) = self.manifest.segments.get_mut(position)
             {
                 segment.is_stale = true;
             }
         }
         if self.manifest == before { Ok(()) } else { self.commit() }
+    }
+
+    /// Whether many emails of a segment, or a cold one, have got a text since it was built. An unreadable
+    /// email would be late after the rebuild too.
+    fn lacks_texts(&self, rows: SegmentRows<'_>) -> bool {
+        rows.segment.unreadable.is_none()
+            && Late::of(self.view, rows)
+                .is_ok_and(|late| late.are_many(rows.len()) || late.include_cold(self.view))
     }
 
     /// Whether the unreadable email of a segment is readable now, or gone. A cold one is taken to be
@@ -283,11 +296,16 @@ impl<'a> Writer<'a> {
             gap.end < end || ends_batch(gap) || gap.start < self.due_below || self.has_cold(gap)
         };
         let merge = |at: usize| Some(at..at + merge_length(segments.get(at..)?, limits, now_ms)?);
+        // An upgrade is not worth a download of cold mail, unless the words of deleted mail must go.
+        let is_replaced = |segment: &Segment| {
+            segment.is_stale
+                || segment.is_outdated() && (!self.has_cold(&segment.range) || must_shrink(segment, now_ms))
+        };
         (0..segments.len())
             .find_map(merge)
             .map(Work::Merge)
             .or_else(|| self.manifest.gaps(self.view).find(is_due).map(Work::Build))
-            .or_else(|| segments.iter().position(|segment| segment.is_stale).map(Work::Drop))
+            .or_else(|| segments.iter().position(is_replaced).map(Work::Drop))
     }
 
     fn build(&mut self, mut range: Range<u64>, limits: Limits) -> Result<(), Error> {
@@ -298,7 +316,7 @@ impl<'a> Writer<'a> {
         for email in emails_in(self.view, &range)? {
             let (id, row) = email?;
             mail_bytes = mail_bytes.saturating_add(row.size);
-            if let Some(structure) = builder.add(id, row.size, Content::new(self.source, row.blob)) {
+            if let Some(structure) = builder.add(id, row.size, Content::of_email(self.source, id, row.blob)) {
                 outlines.add(id, &row.blob, &structure);
             }
             if builder.len() >= limits.step_emails.into()
@@ -359,7 +377,7 @@ impl<'a> Writer<'a> {
 
     fn drop_segments(&mut self, positions: Range<usize>) {
         for segment in self.manifest.segments.drain(positions) {
-            Part::all(segment.fields)
+            Part::all(&segment)
                 .for_each(|part| self.batch.delete(Family::Search, part.key(self.view.at(), segment.number)));
         }
     }
@@ -372,13 +390,13 @@ fn count_damage() {
 /// How many of the first `segments` are to be replaced by one, if any. By default a segment grows
 /// eightfold in a merge, or twofold if it is full then, so an email is rewritten about twice.
 fn merge_length(segments: &[Segment], limits: Limits, now_ms: u64) -> Option<usize> {
-    let first = segments.first().filter(|first| !first.is_stale)?;
+    let first = segments.first().filter(|first| first.is_current())?;
     let live = |segment: &Segment| usize::from(segment.emails.saturating_sub(segment.dropped));
     let mut later = 0;
     let mut memory = first.memory as usize;
     let mut end = first.range.end;
     for (length, next) in (2..).zip(segments.iter().skip(1)) {
-        if next.is_stale || next.range.start != end {
+        if !next.is_current() || next.range.start != end {
             break;
         }
         let has_doubled = length > 2 && later >= live(first);
@@ -395,7 +413,12 @@ fn merge_length(segments: &[Segment], limits: Limits, now_ms: u64) -> Option<usi
         }
         end = next.range.end;
     }
-    let is_wasteful = usize::from(first.dropped) * DROPPED_SHARE >= first.emails.into();
-    let is_overdue = now_ms.saturating_sub(first.dropped_ms) >= DROPPED_MAX_MS;
-    (first.dropped > 0 && (is_wasteful || is_overdue)).then_some(1)
+    must_shrink(first, now_ms).then_some(1)
+}
+
+/// Whether a segment is due to lose the words of the emails that have left.
+fn must_shrink(segment: &Segment, now_ms: u64) -> bool {
+    let is_wasteful = usize::from(segment.dropped) * DROPPED_SHARE >= segment.emails.into();
+    let is_overdue = now_ms.saturating_sub(segment.dropped_ms) >= DROPPED_MAX_MS;
+    segment.dropped > 0 && (is_wasteful || is_overdue)
 }

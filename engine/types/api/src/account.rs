@@ -42,6 +42,9 @@ pub struct AccountDetails {
     pub awaits_data: bool,
     /// The features that its plan, its domain or its own permissions switch off.
     pub disabled_features: Vec<crate::Feature>,
+    /// If its invitation could not be delivered, the cause, as in `class` of a `TraceEvent`. The
+    /// account's credentials have the details.
+    pub invitation_failure: Option<String>,
 }
 
 /// The body of `POST /accounts`.

@@ -33,6 +33,8 @@ pub struct CredentialStatus {
     pub pending_recovery_address: Option<PendingLink>,
     /// An invitation that has not been used yet.
     pub invitation: Option<PendingLink>,
+    /// The newest link for a forgotten password that has not been used yet.
+    pub password_reset: Option<PendingLink>,
 }
 
 /// A single-use link that is still valid.
@@ -42,6 +44,29 @@ pub struct PendingLink {
     pub sent_to: Option<String>,
     /// When it expires, in milliseconds since the Unix epoch.
     pub expires_ms: u64,
+    /// What has become of its mail; `null` if there is none, or if the message log does not tell.
+    pub delivery: Option<LinkDelivery>,
+}
+
+/// What has become of the mail with a single-use link.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct LinkDelivery {
+    /// How far the mail has come.
+    pub state: LinkDeliveryState,
+    /// The event of the message log that says why it has failed or is delayed.
+    pub problem: Option<crate::TraceEvent>,
+}
+
+/// How far the mail with a single-use link has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum LinkDeliveryState {
+    /// It is in the queue.
+    Waiting,
+    /// The recipient's server has accepted it.
+    Sent,
+    /// It has bounced, or was removed from the queue.
+    Failed,
 }
 
 /// A request that needs nothing but the caller's password and second factor.

@@ -121,10 +121,10 @@ pub use cluster_restore::{ClusterRestore, DataKeyRotation, NodeRestore, RestoreA
 pub use cold_tier::{ColdShard, ColdTierRun, ColdTierState, ColdTierStatus};
 pub use credential::{
     AppPassword, CreatedAppPassword, CreatedSingleUseLink, CredentialStatus, ExternalStep, IssuedPassword,
-    LoginName, NewAppPassword, NewSecondFactor, NoticeRecipient, Onboarding, OnboardingResult,
-    OperatorByLink, PasswordByLink, PasswordConfirmation, PasswordResetRequest, PasswordUpdate, PendingLink,
-    RecoveryAddressUpdate, RecoveryCodes, ReviewedForward, ReviewedWebhook, SecondFactorPolicy,
-    SecondFactorSecret, SingleUseLink, SingleUseToken, TakenBack,
+    LinkDelivery, LinkDeliveryState, LoginName, NewAppPassword, NewSecondFactor, NoticeRecipient, Onboarding,
+    OnboardingResult, OperatorByLink, PasswordByLink, PasswordConfirmation, PasswordResetRequest,
+    PasswordUpdate, PendingLink, RecoveryAddressUpdate, RecoveryCodes, ReviewedForward, ReviewedWebhook,
+    SecondFactorPolicy, SecondFactorSecret, SingleUseLink, SingleUseToken, TakenBack,
 };
 pub use deleted::{DeletedAccount, DeletedDomain, DeletionSettings, DomainRestore};
 pub use dns::{

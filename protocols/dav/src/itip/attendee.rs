@@ -1,6 +1,7 @@
 //! The messages that an attendee's change implies (RFC 6638 §3.2.2).
 
 use super::change::{Change, Version, compare};
+use super::deleted;
 use super::message::{Message, Outbox, Purpose};
 use super::party::{FORCE, UNANSWERED, answer, attendee, indirect, is_cancelled, is_unsent, listed};
 use super::{Actor, attendees, organizer_line};
@@ -52,6 +53,9 @@ impl Answer {
 fn answers(old: Option<&Version<'_>>, new: &Version<'_>, own: &str) -> Vec<(Answer, Component)> {
     let is_forced = old.and_then(|old| organizer_line(old.calendar)).is_some_and(is_unsent)
         || organizer_line(new.calendar).is_some_and(|line| line.parameter(FORCE).is_some());
+    // The organizer takes an occurrence that the attendee had deleted for declined.
+    let mut restored = old.map(deleted::noted).unwrap_or_default();
+    restored.retain(|key, _| !new.excluded.contains(key));
     let mut answers = Vec::new();
     for (key, item) in new.items.iter().filter(|(_, item)| !is_cancelled(item)) {
         let Some(given) = Answer::of(item, own).filter(|given| given.status != UNANSWERED) else { continue };
@@ -69,12 +73,19 @@ fn answers(old: Option<&Version<'_>>, new: &Version<'_>, own: &str) -> Vec<(Answ
         });
         if is_forced
             || is_asked_again
+            || key.is_some_and(|key| restored.contains_key(&key))
             || comment.is_some()
             || earlier.and_then(|one| Answer::of(one, own)).as_ref() != Some(&given)
         {
             let reply = given.write(item, own, comment);
             answers.push((given, reply));
         }
+    }
+    for key in restored.into_keys().filter(|key| !new.items.contains_key(&Some(*key))) {
+        let Some(item) = new.instance(Some(key)) else { continue };
+        let Some(given) = Answer::of(&item, own) else { continue };
+        let reply = given.write(&item, own, None);
+        answers.push((given, reply));
     }
     // An attendee who deletes one instance adds an EXDATE. The organizer would also raise SEQUENCE.
     if let Some(old) = old.filter(|old| old.master().map(sequence) == new.master().map(sequence)) {

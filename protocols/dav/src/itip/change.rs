@@ -1,6 +1,7 @@
 //! Decides which changes guests are told of, which ask for a new answer, and which properties are personal.
 
 use super::party::is_cancelled;
+use super::series;
 use crate::calendar::{sequence, single};
 use crate::content::COPIES_MAX_BYTES;
 use crate::recurrence::{Instance, Moment, Timeline};
@@ -121,13 +122,25 @@ impl<'a> Version<'a> {
         self.search.budget.is_spent() || self.room.get() == 0
     }
 
-    fn generate(&self, key: i64) -> Option<Component> {
+    /// False only if the version has no instance with this key.
+    pub(super) fn may_have(&self, key: i64) -> bool {
+        !self.excluded.contains(&key)
+            && (self.items.contains_key(&Some(key))
+                || self.find(key).is_some()
+                || self.search.budget.is_spent())
+    }
+
+    fn find(&self, key: i64) -> Option<Instance<'a>> {
         let mut found = None;
         let _ = self.search.each(TimeRange { start: key - DAY, end: key + DAY }, &mut |one| {
             found = Some(one).filter(|one| one.id.is_some_and(|id| self.key(id) == key));
             if found.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
-        let found = found?;
+        found
+    }
+
+    fn generate(&self, key: i64) -> Option<Component> {
+        let found = self.find(key)?;
         self.room.set(self.room.get().saturating_sub(found.item.memory()));
         (self.room.get() > 0).then(|| self.in_own_zone(found))
     }
@@ -182,43 +195,34 @@ fn content(item: &Component) -> BTreeSet<(&str, String)> {
     texts.filter(|(_, text)| !text.trim().is_empty()).chain(tentative).collect()
 }
 
-/// The parts of the rules, in any order. Those that end a rule are left out unless `with_end`.
-fn rule_parts(item: &Component, with_end: bool) -> BTreeSet<&str> {
-    let is_end = |part: &str| part.starts_with("UNTIL=") || part.starts_with("COUNT=");
-    let parts = item.all("RRULE").flat_map(|rule| rule.value().split(';'));
-    parts.filter(|part| *part != "INTERVAL=1" && (with_end || !is_end(part))).collect()
-}
-
-fn added_dates(version: &Version<'_>, item: &Component) -> BTreeSet<i64> {
-    let dates = item.all("RDATE").flat_map(|list| version.timeline.moments(list));
-    dates.map(|(date, _)| version.key(date)).collect()
-}
-
-/// Compares the recurrence of two masters. The removal of single instances is not a change of the series.
-fn compare_series((old, was): (&Version<'_>, &Component), (new, is): (&Version<'_>, &Component)) -> Change {
-    let before = added_dates(old, was);
-    let after = added_dates(new, is);
-    let has_other_rule = rule_parts(was, true) != rule_parts(is, true);
-    let is_shortened = || {
-        let is_ended = rule_parts(is, true).is_empty() || rule_parts(was, false) == rule_parts(is, false);
-        is_ended && new.calendar.bounds().end <= old.calendar.bounds().end
-    };
-    let zones = [was, is].map(|item| item.get("DTSTART").and_then(|start| start.parameter("TZID")));
-    let has_other_zone = is.get("RRULE").is_some() && zones.first() != zones.last();
-    if !after.is_subset(&before) || (has_other_rule && !is_shortened()) {
-        Change::Rescheduled
-    } else if has_other_rule || has_other_zone || before != after || !old.excluded.is_subset(&new.excluded) {
-        Change::Updated
-    } else {
+/// Compares the times of two components for the same instance. Those of masters are all their occurrences.
+pub(super) fn compare_times(old: (&Version<'_>, &Component), new: (&Version<'_>, &Component)) -> Change {
+    if series::recurs(old.1) || series::recurs(new.1) {
+        series::compare(old, new)
+    } else if old.0.span(old.1) == new.0.span(new.1) {
         Change::None
+    } else {
+        Change::Rescheduled
     }
+}
+
+/// Whether `new` has an occurrence again that an EXDATE of `old` removes.
+pub(super) fn has_restored(old: &Version<'_>, new: &Version<'_>) -> bool {
+    old.excluded.difference(&new.excluded).any(|key| new.may_have(*key))
+}
+
+/// As [`compare`], but without regard to EXDATE.
+pub(super) fn compare_own(old: (&Version<'_>, &Component), new: (&Version<'_>, &Component)) -> Change {
+    if is_cancelled(old.1) && !is_cancelled(new.1) {
+        return Change::Rescheduled;
+    }
+    compare_times(old, new).max(if content(old.1) == content(new.1) { Change::None } else { Change::Updated })
 }
 
 /// Compares two components for the same instance, each with the version that it belongs to.
 pub(super) fn compare(old: (&Version<'_>, &Component), new: (&Version<'_>, &Component)) -> Change {
-    if old.0.span(old.1) != new.0.span(new.1) || (is_cancelled(old.1) && !is_cancelled(new.1)) {
-        return Change::Rescheduled;
+    match compare_own(old, new) {
+        Change::None if new.1.get("RECURRENCE-ID").is_none() && has_restored(old.0, new.0) => Change::Updated,
+        change => change,
     }
-    let series = if new.1.get("RECURRENCE-ID").is_none() { compare_series(old, new) } else { Change::None };
-    series.max(if content(old.1) == content(new.1) { Change::None } else { Change::Updated })
 }

@@ -1,16 +1,15 @@
-//! Applies the messages that arrive: a REPLY to the organizer's object (RFC 6638 §4.2), and a REQUEST or a
-//! CANCEL to an attendee's (§4.1). The caller has authenticated the author.
+//! The messages that arrive, and the effect of a REPLY on the organizer's object (RFC 6638 §4.2). The caller
+//! has authenticated the author.
 
 use super::attendee::REPLY_ITEMS_MAX;
-use super::change::{Change, Key, Version, compare, is_onward, is_personal};
-use super::merge::take_others;
-use super::message::{Message, strip};
+use super::change::{Key, Version};
+use super::message::Message;
 use super::party::{
-    self, AGENT, COMMENT, STAMP, STATUS, UNANSWERED, address, answer, attendee, attendee_mut, indirect,
-    is_cancelled, is_scheduled, listed,
+    self, AGENT, COMMENT, STAMP, STATUS, address, answer, attendee, attendee_mut, indirect, is_cancelled,
+    is_scheduled, listed,
 };
 use super::{ATTENDEES_MAX, Actor, SUCCESS, mark_pending, organizer, organizer_line};
-use crate::calendar::{envelope, is_item, sequence};
+use crate::calendar::sequence;
 use crate::time::Time;
 use crate::{Calendar, Component, Property};
 use std::collections::BTreeSet;
@@ -24,7 +23,16 @@ const LARGE_OVERRIDES_MAX: usize = 8;
 const LARGE_OVERRIDES_MAX_BYTES: usize = 8 << 20;
 
 /// A REQUEST, a CANCEL or a REPLY (RFC 5546 §3.2).
-pub struct Incoming(Calendar);
+pub struct Incoming(pub(super) Calendar);
+
+/// Whose claim to be a member of an invited outside address is believed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Members {
+    /// Only one that [`may_include`] accepts.
+    Plausible,
+    /// Any, because the user has asked to record the reply.
+    Confirmed,
+}
 
 /// The effect of a reply.
 pub struct Answered {
@@ -34,19 +42,8 @@ pub struct Answered {
     pub has_new_guest: bool,
 }
 
-/// The attendee to whose object a message is applied. All addresses are in lower case.
-#[derive(Clone, Copy)]
-pub struct Recipient<'a> {
-    /// Whether an address is the attendee's.
-    pub is_own: &'a dyn Fn(&str) -> bool,
-    /// The invited group, and the attendee's own address, if the message has come through a group.
-    pub member: Option<(&'a str, &'a str)>,
-    /// For mail, which may be late, the time in seconds since 1970. `None` if messages arrive in order.
-    pub mailed: Option<i64>,
-}
-
 /// The DTSTAMP of a component, which does not lie in the future.
-fn stamp(item: &Component, now: i64) -> String {
+pub(super) fn stamp(item: &Component, now: i64) -> String {
     Time::utc(item.value("DTSTAMP").and_then(Time::parse).map_or(now, |time| time.wall.min(now))).format()
 }
 
@@ -98,6 +95,17 @@ impl Incoming {
     /// Records the answers of `author` in an object that the user organizes. Answers to a revision from
     /// before the latest change of time are ignored. Returns `None` if the object has not changed.
     pub fn answer(&self, author: &str, stored: &mut Calendar, actor: Actor<'_>) -> Option<Answered> {
+        self.record(author, Members::Plausible, stored, actor)
+    }
+
+    /// As [`Incoming::answer`], with a choice of whom to take for the member of an outside group.
+    pub(super) fn record(
+        &self,
+        author: &str,
+        members: Members,
+        stored: &mut Calendar,
+        actor: Actor<'_>,
+    ) -> Option<Answered> {
         let is_own = organizer(stored).is_some_and(|one| (actor.is_organizer)(&one));
         if !self.is_reply() || stored.uid() != self.0.uid() || !is_own {
             return None;
@@ -108,7 +116,7 @@ impl Incoming {
         let mut known = old.keys(&before);
         let mut has_new_guest = false;
         for (key, reply) in answered.iter().zip(self.0.items()) {
-            let Some(answer) = Reply::of(reply, author, &old, actor) else { continue };
+            let Some(answer) = Reply::of(reply, author, members, &old, actor) else { continue };
             if known.contains(key) {
                 let heirs = if key.is_none() { heirs(&old, author, &answered) } else { BTreeSet::new() };
                 for (own, item) in known.iter().zip(stored.items_mut()) {
@@ -133,91 +141,10 @@ impl Incoming {
         mark_pending(stored, &messages);
         Some(Answered { messages, has_new_guest })
     }
-
-    /// Applies the organizer's REQUEST or CANCEL to an attendee's object, or makes one. Returns the new
-    /// text; `None` if there is nothing to store.
-    pub fn deliver(&self, stored: Option<&Calendar>, to: Recipient<'_>) -> Option<String> {
-        if self.is_reply()
-            || to.mailed.is_some() && !stored.and_then(organizer_line).is_some_and(is_scheduled)
-        {
-            return None;
-        }
-        let message = Version::new(&self.0);
-        let Some(stored) = stored else {
-            let items: Vec<_> = self.0.items().map(|item| adopt(item, None, to)).collect();
-            let is_wanted = |item: &Component| own_lines(item, to).any(|line| answer(line) != "DECLINED");
-            return (!self.is_cancel() && items.iter().any(is_wanted))
-                .then(|| self.assemble(envelope(Vec::new()), items));
-        };
-        let old = Version::new(stored);
-        let keys = if message.master().is_some() { message.keys(&self.0) } else { old.keys(&self.0) };
-        let received: Vec<_> = keys.into_iter().zip(self.0.items()).collect();
-        if to.mailed.is_some_and(|now| received.iter().all(|(key, item)| is_late(item, *key, &old, now))) {
-            return None;
-        }
-        let mut items: Vec<(Key, Component)> =
-            old.keys(stored).into_iter().zip(stored.items().cloned()).collect();
-        if !self.is_cancel() && message.master().is_some() {
-            items.clear();
-        }
-        let onward = received.iter().filter(|(_, item)| self.is_cancel() && is_onward(item));
-        if let Some((first, item)) = onward.min_by_key(|(key, _)| *key) {
-            items.iter_mut().filter(|(key, _)| key > first).for_each(|(_, own)| cancel(own, item, to));
-        }
-        for (key, item) in received {
-            let earlier = old.instance(key);
-            let made = match (self.is_cancel(), &earlier) {
-                (true, _) if key.is_none() => {
-                    items.iter_mut().for_each(|(_, own)| cancel(own, item, to));
-                    continue;
-                }
-                (true, None) => continue,
-                (true, Some(earlier)) => cancelled_instance(earlier, item, to),
-                (false, Some(earlier)) => {
-                    adopt(item, Some((earlier, compare((&old, earlier), (&message, item)))), to)
-                }
-                (false, None) => adopt(item, old.master().map(|master| (master, Change::Rescheduled)), to),
-            };
-            items.retain(|(own, _)| *own != key);
-            if let Some((key, (_, master))) = key.zip(items.iter_mut().find(|(own, _)| own.is_none()))
-                && message.master().is_none()
-            {
-                include(master, key, &old);
-            }
-            items.push((key, made));
-        }
-        items.sort_by_key(|(key, _)| *key);
-        let text = self.assemble(stored.root.clone(), items.into_iter().map(|(_, item)| item).collect());
-        (text != stored.root.to_string()).then_some(text)
-    }
-
-    /// Gives an attendee's object the other attendees of this REQUEST with their answers, and changes
-    /// nothing else. Returns the new text; `None` if it is the old one.
-    pub fn refresh(&self, stored: &Calendar, is_own: &dyn Fn(&str) -> bool) -> Option<String> {
-        let message = Version::new(&self.0);
-        let mut copy = stored.clone();
-        for (key, item) in message.keys(stored).into_iter().zip(copy.items_mut()) {
-            if let Some(from) = message.items.get(&key).copied().or(message.master()) {
-                take_others(item, from, is_own);
-            }
-        }
-        (copy.root != stored.root).then(|| copy.root.to_string())
-    }
-
-    /// Writes `root` with these components, and with the zones of the message that it lacks.
-    fn assemble(&self, mut root: Component, items: Vec<Component>) -> String {
-        root.children.retain(|child| !is_item(child));
-        let name = |zone: &Component| zone.value("TZID").map(str::to_owned);
-        let mut known: BTreeSet<_> = root.children.iter().map(name).collect();
-        let zones = self.0.root.children.iter().filter(|child| child.name == "VTIMEZONE");
-        root.children.extend(zones.filter(|zone| known.insert(name(zone))).cloned());
-        root.children.extend(items);
-        root.to_string()
-    }
 }
 
 /// One component of a reply.
-struct Reply<'a> {
+pub(super) struct Reply<'a> {
     author: &'a str,
     line: &'a Property,
     item: &'a Component,
@@ -229,13 +156,22 @@ struct Reply<'a> {
 
 impl<'a> Reply<'a> {
     /// `None` for a stranger who knows the UID, who must not cause any expansion.
-    fn of(item: &'a Component, author: &'a str, old: &Version<'_>, actor: Actor<'a>) -> Option<Reply<'a>> {
+    pub(super) fn of(
+        item: &'a Component,
+        author: &'a str,
+        members: Members,
+        old: &Version<'_>,
+        actor: Actor<'a>,
+    ) -> Option<Reply<'a>> {
         let invited: BTreeSet<String> = super::attendees(old.calendar).take(4 * ATTENDEES_MAX).collect();
         let reaches = |group: &String, is_claimed| (actor.is_member)(group, author).unwrap_or(is_claimed);
         let (line, group) = match attendee(item, author) {
             Some(line) => {
                 let claimed: Vec<_> = listed(line, "MEMBER").collect();
-                let is_believed = |group: &String| claimed.contains(group) && may_include(old, group, author);
+                let is_believed = |group: &String| {
+                    claimed.contains(group)
+                        && (members == Members::Confirmed || may_include(old, group, author))
+                };
                 let is_listed = old.items.values().all(|item| attendee(item, author).is_some());
                 let mut groups = invited.iter().filter(|group| !is_listed && *group != author);
                 (line, groups.find(|group| reaches(group, is_believed(group))))
@@ -281,7 +217,9 @@ impl<'a> Reply<'a> {
         let given = answer(self.line);
         let has_room = item.all("ATTENDEE").count() < ATTENDEES_MAX;
         let line = attendee_mut(item, self.author)?;
-        if line.parameter(STAMP).is_some_and(|last| last > self.stamp.as_str()) {
+        // No reply leaves a stamp that lies in the future. Such a one must not silence the attendee.
+        let now = Time::utc(self.actor.now).format();
+        if line.parameter(STAMP).is_some_and(|last| last > self.stamp.as_str() && last <= now.as_str()) {
             return None;
         }
         // Anybody can claim to be a member of an outside group, and must not add a guest by that.
@@ -342,94 +280,4 @@ fn heirs(stored: &Version<'_>, author: &str, answered: &[Key]) -> BTreeSet<Key> 
             && state(item) == inherited
     };
     stored.items.iter().filter(is_heir).map(|(key, _)| *key).collect()
-}
-
-fn own_lines<'a>(item: &'a Component, to: Recipient<'a>) -> impl Iterator<Item = &'a Property> {
-    item.all("ATTENDEE")
-        .filter(move |line| address(line).is_some_and(|one| (to.is_own)(&one)))
-        .take(party::OWN_LINES_MAX)
-}
-
-/// Whether the attendee has a later revision of a mailed component (RFC 5546 §2.1.5).
-fn is_late(item: &Component, key: Key, old: &Version<'_>, now: i64) -> bool {
-    let Some(known) = old.items.get(&key).copied().or(old.master()) else { return false };
-    let last = known.get("ORGANIZER").and_then(|line| line.parameter(STAMP)).unwrap_or_default();
-    (sequence(item), stamp(item, now).as_str()) < (sequence(known), last)
-}
-
-fn note_stamp(item: &mut Component, received: &Component, to: Recipient<'_>) {
-    if let Some((line, now)) = party::organizer_mut(item).zip(to.mailed) {
-        line.set_parameter(STAMP, Some(&stamp(received, now)));
-    }
-}
-
-fn cancel(item: &mut Component, received: &Component, to: Recipient<'_>) {
-    item.children.clear();
-    item.set(Property::new("STATUS", "CANCELLED"));
-    item.set(Property::new("SEQUENCE", sequence(received).max(sequence(item)).to_string()));
-    note_stamp(item, received, to);
-}
-
-/// Makes the override for a cancelled instance. It does not repeat the attachments of its series.
-fn cancelled_instance(earlier: &Component, received: &Component, to: Recipient<'_>) -> Component {
-    let mut item = earlier.clone();
-    item.remove(&["ATTACH"]);
-    cancel(&mut item, received, to);
-    if is_onward(received) {
-        let ids = item.properties.iter_mut().filter(|line| line.name == "RECURRENCE-ID");
-        ids.for_each(|id| id.set_parameter("RANGE", Some("THISANDFUTURE")));
-    }
-    item
-}
-
-/// Makes the attendee's component from the organizer's. It keeps what is personal in the `earlier` one, and
-/// the attendee's answer unless the time has changed.
-fn adopt(received: &Component, earlier: Option<(&Component, Change)>, to: Recipient<'_>) -> Component {
-    let mut item = received.clone();
-    strip(&mut item, false);
-    note_stamp(&mut item, received, to);
-    if let Some((earlier, change)) = earlier {
-        let stands = change != Change::Rescheduled;
-        item.children.clone_from(&earlier.children);
-        // An update must not show the event to those with whom the attendee shares its calendar.
-        let class = earlier.get("CLASS").filter(|_| !earlier.has("CLASS", "PUBLIC"));
-        earlier.get("TRANSP").into_iter().chain(class).for_each(|own| item.set(own.clone()));
-        let is_kept = |line: &&Property| is_personal(line) && (stands || line.name != "COMMENT");
-        item.properties.extend(earlier.properties.iter().filter(is_kept).cloned());
-        if let Some((line, own)) = party::organizer_mut(&mut item).zip(earlier.get("ORGANIZER")) {
-            line.copy_parameters(own, &[AGENT, STATUS]);
-        }
-        for (own, address) in own_lines(earlier, to).filter_map(|line| Some((line, address(line)?))) {
-            let is_member = own.parameter("MEMBER").is_some() || own.parameter("DELEGATED-FROM").is_some();
-            match attendee_mut(&mut item, &address) {
-                Some(line) if stands && answer(own) != UNANSWERED => *line = own.clone(),
-                None if is_member => {
-                    let mut line = own.clone();
-                    if !stands {
-                        party::unanswer(&mut line);
-                    }
-                    item.properties.push(line);
-                }
-                _ => {}
-            }
-        }
-    }
-    if let Some((group, own)) = to.member.filter(|_| own_lines(&item, to).next().is_none()) {
-        item.properties.push(indirect(own, "MEMBER", group));
-    }
-    item
-}
-
-/// Removes an instance from the EXDATEs of a master of `version`.
-fn include(master: &mut Component, key: i64, version: &Version<'_>) {
-    if !version.excluded.contains(&key) {
-        return;
-    }
-    let lists: Vec<Property> = master.all("EXDATE").cloned().collect();
-    master.remove(&["EXDATE"]);
-    for list in lists {
-        let others = version.timeline.moments(&list).filter(|(date, _)| version.key(*date) != key);
-        let others: Vec<_> = others.map(|(date, _)| date.time.format()).collect();
-        master.properties.extend((!others.is_empty()).then(|| list.like("EXDATE", others.join(","))));
-    }
 }

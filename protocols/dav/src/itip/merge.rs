@@ -1,7 +1,7 @@
 //! Merges the answers that a client has not seen into the object that it stores (RFC 6638 §3.2.10), and
 //! finds the answer in an invitation that Thunderbird stores from a mail.
 
-use super::change::{Change, Version, check_comparable, compare};
+use super::change::{Change, Key, Version, check_comparable, compare};
 use super::party::{self, ANSWER_PARAMETERS, STAMP, STATUS, address, attendee_mut, listed, positions};
 use super::{Actor, organizer, organizer_line};
 use crate::{Calendar, Component, Property};
@@ -119,12 +119,25 @@ pub fn take_over_answer(stored: Option<&Calendar>, new: &mut Calendar) {
 }
 
 /// Makes the overrides again that `new` lacks and that only record an answer for one instance.
-fn overrides_for_answers(old: &Version<'_>, new: &Version<'_>) -> Vec<Component> {
+pub(super) fn overrides_for_answers(old: &Version<'_>, new: &Version<'_>) -> Vec<Component> {
     let Some((was, is)) = old.master().zip(new.master()) else { return Vec::new() };
-    if compare((old, was), (new, is)) == Change::Rescheduled {
+    let usual = positions(was);
+    let is_own_reply = |line: &Property| {
+        let for_series = address(line).and_then(|guest| was.properties.get(*usual.get(&guest)?));
+        line.parameter(STAMP).is_some() && for_series.map(party::answer) != Some(party::answer(line))
+    };
+    let is_missing = |(key, item): &(&Key, &&Component)| {
+        !new.items.contains_key(key) && item.all("ATTENDEE").any(is_own_reply)
+    };
+    let mut missing = old.items.iter().filter(is_missing).peekable();
+    if missing.peek().is_none() {
         return Vec::new();
     }
-    let has_reply = |item: &Component| item.all("ATTENDEE").any(|line| line.parameter(STAMP).is_some());
-    let missing = old.items.iter().filter(|(key, item)| !new.items.contains_key(key) && has_reply(item));
-    missing.filter_map(|(key, _)| Some(new.instance(*key)?.into_owned())).collect()
+    // A series that asks for new answers can still have some of its occurrences at their old times.
+    let is_rescheduled = compare((old, was), (new, is)) == Change::Rescheduled;
+    let renew = |(key, earlier): (&Key, &&Component)| {
+        let item = new.instance(*key)?;
+        (!is_rescheduled || new.span(&item) == old.span(earlier)).then(|| item.into_owned())
+    };
+    missing.filter_map(renew).collect()
 }

@@ -2,7 +2,8 @@
 //! of a message that arrives.
 //!
 //! `change` alone decides which changes guests are told of, and which ask for a new answer. `organizer`
-//! and `attendee` choose the messages, `message` writes them, and `incoming` applies them.
+//! and `attendee` choose the messages, `message` writes them, and `incoming` and `copy` apply them. `answers`
+//! and `deleted` keep what belongs to an attendee, and `opened` serves the reader of a mail.
 //!
 //! Invariants:
 //! - Nothing is sent for a party with `SCHEDULE-AGENT=CLIENT` or `NONE`, nor for an event that is over.
@@ -10,26 +11,37 @@
 //!   personal properties.
 //! - The SEQUENCE that an attendee is sent never falls.
 //! - A reply changes only the participation of its author. Only the organizer changes the event.
+//! - Only an attendee changes the answers, reminders and exclusions in its own copy.
 
+mod answers;
 mod attendee;
 mod change;
+mod copy;
+mod deleted;
 mod incoming;
 mod merge;
 mod message;
+mod opened;
 mod organizer;
 mod party;
 mod post;
+mod series;
 #[cfg(test)]
 mod tests;
 
+pub use answers::{keep_answers, keep_other_answers};
 pub use change::check_comparable;
-pub use incoming::{Answered, Incoming, Recipient};
+pub use copy::Recipient;
+pub use deleted::note_deleted;
+pub use incoming::{Answered, Incoming};
 pub use merge::{merge, take_over_answer, with_answer};
 pub use message::{Message, Purpose};
+pub use opened::{Opened, Standing, join};
 pub use post::{BusyRequest, Post};
 
 pub(crate) use party::{address, answer};
 
+use crate::calendar::sequence;
 use crate::recurrence::Timeline;
 use crate::time::{DAY, TimeRange};
 use crate::{Calendar, Error, Property};
@@ -99,6 +111,35 @@ fn is_coming(calendar: &Calendar, now: i64) -> bool {
     let timeline = Timeline::new(calendar, None);
     let future = TimeRange { start: now - DAY, ..TimeRange::ALL };
     calendar.kind() == "VTODO" || timeline.each(future, &mut |_| ControlFlow::Break(())).is_break()
+}
+
+/// Whether an event has an occurrence that ends after `now`, or a task is not completed.
+pub fn is_ahead(calendar: &Calendar, now: i64) -> bool {
+    is_coming(calendar, now + DAY) && !calendar.items().all(|item| item.has("STATUS", "COMPLETED"))
+}
+
+/// Prepares the organizer's object for its return after its guests were sent a cancellation with the SEQUENCE
+/// `cancelled`. They get the status [`DEFERRED`], so that the next change invites them again.
+pub fn reopen(calendar: &mut Calendar, cancelled: u32) {
+    let organizer = organizer(calendar);
+    for item in calendar.items_mut().filter(|item| sequence(item) < cancelled) {
+        item.set(Property::new("SEQUENCE", cancelled.saturating_add(1).to_string()));
+        for line in &mut item.properties {
+            if line.name == "ORGANIZER" {
+                line.set_parameter(party::ASKED, None);
+            } else if line.name == "ATTENDEE" && address(line) != organizer {
+                party::withdraw(line);
+                line.set_parameter(STATUS, is_scheduled(line).then_some(DEFERRED));
+            }
+        }
+    }
+}
+
+/// Prepares an attendee's copy for its return after its deletion has declined the meeting. The organizer gets
+/// the status [`DEFERRED`], so that the next change sends the answer again.
+pub fn reopen_copy(calendar: &mut Calendar) {
+    let statuses = organizer(calendar).map(|organizer| (organizer, DEFERRED)).into_iter().collect();
+    set_statuses(calendar, &statuses, false);
 }
 
 /// Returns the messages that replacing `old` with `new` implies; `None` is an absent object.

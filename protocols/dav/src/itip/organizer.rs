@@ -3,7 +3,7 @@
 //! Invariant: a SEQUENCE that is raised exceeds that of every component of the old version, and the
 //! new version keeps a SEQUENCE that is at least that of every cancellation.
 
-use super::change::{Change, Key, Version, compare, is_onward};
+use super::change::{Change, Key, Version, compare, compare_times, has_restored, is_onward};
 use super::message::{Message, Outbox, Purpose};
 use super::party::{
     self, AGENT, ASKED, FORCE, STATUS, address, answer, is_cancelled, is_scheduled, is_unsent, listed,
@@ -50,18 +50,15 @@ fn revision(
         };
     };
     let change = compare((old, &earlier), (new, item));
-    let has_lost_instance =
-        || !new.excluded.is_subset(&old.excluded) || old.items.keys().any(|key| !new.items.contains_key(key));
-    let has_other_rule = || {
-        let lines = |item: &Component| -> Vec<String> {
-            let rules = ["RRULE", "RDATE", "EXDATE"].into_iter().flat_map(|name| item.all(name));
-            rules.map(|rule| rule.value().to_owned()).collect()
-        };
-        change == Change::Updated && lines(&earlier) != lines(item)
+    let has_other_instances = || {
+        new.excluded.difference(&old.excluded).any(|key| old.may_have(*key))
+            || old.items.keys().any(|key| !new.items.contains_key(key))
+            || has_restored(old, new)
+            || (change == Change::Updated && compare_times((old, &earlier), (new, item)) != Change::None)
     };
     let is_raised = change == Change::Rescheduled
         || is_cancelled(item) != is_cancelled(&earlier)
-        || (key.is_none() && (has_lost_instance() || has_other_rule()));
+        || (key.is_none() && has_other_instances());
     let least = match is_raised {
         // The guest is cancelled with `next`, and must be able to be invited again.
         _ if keeps_dropped || !guests(&earlier).is_subset(&invited) => next.saturating_add(1),

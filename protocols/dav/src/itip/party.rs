@@ -106,6 +106,12 @@ pub(super) fn unanswer(party: &mut Property) {
     party.set_parameter(COMMENT, None);
 }
 
+/// Removes an answer that somebody else has given for an attendee.
+pub(super) fn withdraw(party: &mut Property) {
+    unanswer(party);
+    party.set_parameter("DELEGATED-TO", None);
+}
+
 /// The lowest SEQUENCE to which an answer still counts.
 pub(super) fn asked(item: &Component) -> u32 {
     let noted = item.get("ORGANIZER").and_then(|line| line.parameter(ASKED)?.parse().ok());

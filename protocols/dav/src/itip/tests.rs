@@ -43,6 +43,12 @@ fn personal_and_equivalent_changes_send_nothing() {
         ("SUMMARY", "STATUS:CONFIRMED\nDESCRIPTION:\nSUMMARY"),
         ("DURATION:PT1H", "DTEND:20900301T110000Z"),
         ("FREQ=WEEKLY;COUNT=30", "COUNT=30;INTERVAL=1;FREQ=WEEKLY"),
+        ("COUNT=30", "COUNT=30;WKST=SU;BYDAY=WE"),
+        ("COUNT=30", "UNTIL=20900921T000000Z"),
+        ("FREQ=WEEKLY", "FREQ=DAILY;INTERVAL=7"),
+        ("COUNT=30", "COUNT=29\nRDATE:20900920T100000Z"),
+        ("COUNT=30", "COUNT=31\nEXDATE:20900927T100000Z"),
+        ("DTSTART:20900301T100000Z", "DTSTART;TZID=Africa/Abidjan:20900301T100000"),
     ] {
         assert_eq!(effect(old, new), (Vec::new(), false), "{new}");
     }
@@ -74,11 +80,33 @@ fn only_a_new_time_asks_for_a_new_answer() {
         ("SUMMARY", "LOCATION:Here\nSUMMARY", false),
         ("COUNT=30", "COUNT=2", false),
         ("COUNT=30", "COUNT=31", true),
+        ("FREQ=WEEKLY", "FREQ=WEEKLY;BYDAY=WE,TH", true),
+        ("FREQ=WEEKLY;COUNT=30", "FREQ=WEEKLY;INTERVAL=2;COUNT=15", false),
+        ("DTSTART:20900301T100000Z", "DTSTART;TZID=Europe/London:20900301T100000", true),
         ("WEEKLY", "DAILY", true),
         ("PT1H", "PT2H", true),
         ("SUMMARY", "RDATE:20900302T100000Z\nSUMMARY", true),
     ] {
         assert_eq!(effect(old, new), (vec![Purpose::Update], asks), "{new}");
+    }
+}
+
+#[test]
+fn endless_and_dense_rules_are_compared_within_bounds() {
+    let with = |rule: &str| meeting(&WEEKLY.replace("FREQ=WEEKLY;COUNT=30", rule));
+    for (old, new, is_told, asks) in [
+        ("FREQ=WEEKLY", "FREQ=WEEKLY;BYDAY=WE;WKST=SU", false, false),
+        ("FREQ=DAILY", "FREQ=WEEKLY;BYDAY=MO,TU,WE,TH,FR,SA,SU", false, false),
+        ("FREQ=YEARLY", "FREQ=MONTHLY;INTERVAL=12", false, false),
+        ("FREQ=WEEKLY", "FREQ=WEEKLY;UNTIL=22000101T000000Z", true, false),
+        ("FREQ=WEEKLY;UNTIL=22000101T000000Z", "FREQ=WEEKLY", true, true),
+        ("FREQ=WEEKLY;INTERVAL=2;BYDAY=WE,SU", "FREQ=WEEKLY;INTERVAL=2;BYDAY=WE,SU;WKST=SU", true, true),
+        ("FREQ=MINUTELY", "FREQ=MINUTELY;WKST=SU", true, true),
+    ] {
+        let mut changed = with(new);
+        let messages = schedule(Some(&with(old)), Some(&mut changed), ann()).unwrap();
+        let is_reset = !changed.root().to_string().contains("ACCEPTED");
+        assert_eq!((!messages.is_empty(), is_reset), (is_told, asks), "{new}");
     }
 }
 

@@ -25,6 +25,8 @@ use unicode_normalization::UnicodeNormalization;
 pub const TAG_MAX: usize = 255;
 /// The longest name of a mailbox, in bytes of UTF-8.
 pub const MAILBOX_MAX: usize = 1000;
+/// The most messages in one APPEND, which is announced as SAVELIMIT. RFC 9738 §3 asks for at least 1,000.
+pub const APPEND_MESSAGES_MAX: usize = 1000;
 
 /// `tag = 1*<any ASTRING-CHAR except "+">`
 #[derive(Clone, Debug, PartialEq, Eq)]

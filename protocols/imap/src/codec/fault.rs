@@ -49,6 +49,9 @@ pub enum Fault {
     /// A count or nesting limit was exceeded.
     #[error("Too many {0}")]
     TooMany(&'static str),
+    /// An APPEND with more than [`super::command::APPEND_MESSAGES_MAX`] messages.
+    #[error("Too many messages")]
+    MessageLimit,
     /// Invalid base64.
     #[error("Invalid base64")]
     Base64,
@@ -71,7 +74,7 @@ impl Fault {
     /// otherwise BAD.
     pub fn condition(self) -> Condition {
         match self {
-            Fault::MessageTooBig | Fault::Mailbox | Fault::Charset => Condition::No,
+            Fault::MessageTooBig | Fault::MessageLimit | Fault::Mailbox | Fault::Charset => Condition::No,
             Fault::OverQuota | Fault::Unavailable | Fault::Event => Condition::No,
             _ => Condition::Bad,
         }
@@ -83,6 +86,7 @@ impl Fault {
             Fault::MessageTooBig | Fault::LiteralTooBig => Some(Code::TooBig),
             Fault::OverQuota => Some(Code::OverQuota),
             Fault::Unavailable => Some(Code::Unavailable),
+            Fault::MessageLimit => Some(Code::MessageLimit(super::command::APPEND_MESSAGES_MAX)),
             Fault::Event => Some(Code::BadEvent),
             Fault::Mailbox => Some(Code::Cannot),
             Fault::Charset => Some(Code::BadCharset(vec!["US-ASCII".to_owned(), "UTF-8".to_owned()])),

@@ -13,7 +13,7 @@
 
 mod frame;
 
-use super::command::Tag;
+use super::command::{APPEND_MESSAGES_MAX, Tag};
 use super::fault::{CommandError, Fault};
 use super::rope::Rope;
 use bytes::{Buf, Bytes, BytesMut};
@@ -306,7 +306,8 @@ impl Framer {
     fn too_big(&self, size: u64, non_sync: bool, message: bool) -> Option<Fault> {
         let limits = &self.limits;
         if self.draft.literals >= limits.literals {
-            Some(Fault::TooManyLiterals)
+            let has_many_messages = message && self.draft.literals > APPEND_MESSAGES_MAX;
+            Some(if has_many_messages { Fault::MessageLimit } else { Fault::TooManyLiterals })
         } else if message && size > limits.append.saturating_sub(self.draft.appended) {
             Some(Fault::MessageTooBig)
         } else if (!message && size > limits.literal) || (non_sync && size > limits.non_sync) {

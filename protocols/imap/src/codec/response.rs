@@ -75,6 +75,8 @@ pub enum Code {
     InProgress(Tag, Option<Progress>),
     /// `LIMIT`
     Limit,
+    /// `MESSAGELIMIT n` (RFC 9738)
+    MessageLimit(usize),
     /// `MAILBOXID (id)` (RFC 8474)
     MailboxId(String),
     /// `METADATA LONGENTRIES n` (RFC 5464): the size in bytes of the largest omitted value.
@@ -158,6 +160,7 @@ impl Code {
             Code::HighestModSeq(_) => "HIGHESTMODSEQ",
             Code::InProgress(..) => "INPROGRESS",
             Code::Limit => "LIMIT",
+            Code::MessageLimit(_) => "MESSAGELIMIT",
             Code::MailboxId(_) => "MAILBOXID",
             Code::Modified(_) => "MODIFIED",
             Code::NonExistent => "NONEXISTENT",
@@ -212,6 +215,7 @@ impl fmt::Display for Code {
                 })
             }
             Code::MetadataLongEntries(bytes) => write!(f, " LONGENTRIES {bytes}"),
+            Code::MessageLimit(limit) => write!(f, " {limit}"),
             Code::MetadataMaxSize(bytes) => write!(f, " MAXSIZE {bytes}"),
             Code::MetadataTooMany => f.write_str(" TOOMANY"),
             Code::MetadataNoPrivate => f.write_str(" NOPRIVATE"),

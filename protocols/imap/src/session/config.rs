@@ -1,5 +1,6 @@
 //! The settings and limits of a session.
 
+use super::Withdrawn;
 use crate::codec::framer::Limits;
 use std::time::Duration;
 
@@ -23,10 +24,8 @@ pub struct Config {
     pub hide_scram: bool,
     /// Whether OAUTHBEARER and XOAUTH2 are offered.
     pub offer_bearer: bool,
-    /// Whether COMPRESS=DEFLATE is offered (RFC 4978).
-    pub compress: bool,
-    /// Whether UNAUTHENTICATE is offered (RFC 8437). A proxied session never offers it.
-    pub unauthenticate: bool,
+    /// The optional capabilities that are not offered.
+    pub withdrawn: Withdrawn,
     /// The URL of the JMAP session resource, if there is one (RFC 9698).
     pub jmap_url: Option<String>,
     /// How long a client may take to log in.
@@ -76,8 +75,7 @@ impl Default for Config {
             offer_scram: false,
             hide_scram: false,
             offer_bearer: false,
-            compress: true,
-            unauthenticate: true,
+            withdrawn: Withdrawn::default(),
             jmap_url: None,
             login_timeout: Duration::from_secs(60),
             idle_timeout: Duration::from_secs(30 * 60),

@@ -327,11 +327,6 @@ impl Core {
         self.tls.is_none() && self.config.starttls && self.account.is_none()
     }
 
-    /// A proxy would go on treating the connection as that of the first account.
-    pub(crate) fn can_unauthenticate(&self) -> bool {
-        self.config.unauthenticate && !self.proxied
-    }
-
     /// The JMAP session resource, if the client's credentials are valid there (RFC 9698 §3).
     pub(crate) fn jmap_url(&self) -> Option<&str> {
         self.config
@@ -340,8 +335,11 @@ impl Core {
             .filter(|_| self.account.as_ref().is_some_and(|account| account.jmap_access))
     }
 
-    /// Enables CONDSTORE (RFC 7162 §3.1). Returns false if it was already enabled.
+    /// Enables CONDSTORE (RFC 7162 §3.1). Returns false if it was already enabled, or is withdrawn.
     pub(crate) fn enable_condstore(&mut self) -> bool {
+        if self.config.withdrawn.has("CONDSTORE") {
+            return false;
+        }
         let first = !std::mem::replace(&mut self.enabled.condstore, true);
         if first {
             self.send_highest_modseq();

@@ -11,6 +11,7 @@
 //! - Unsent output is bounded by [`Config::unsent_bytes_max`] plus one batch.
 //! - A step on the session's thread is short, whatever the command and the mailbox (`work`).
 
+mod capabilities;
 mod commands;
 mod compression;
 mod config;
@@ -36,6 +37,7 @@ mod testing;
 #[cfg(test)]
 mod tests;
 
+pub use capabilities::Withdrawn;
 pub use config::Config;
 pub use criteria::{AddressField, Criterion, Folded, SearchDepth, SearchSubject};
 pub use excerpt::{Excerpt, FieldFilter};

@@ -53,5 +53,7 @@ fn report(core: &mut Core, progress: Option<Progress>) {
     running.since = core.now.monotonic;
     running.progress = progress.filter(|progress| progress.done < progress.goal).or(running.progress);
     let code = Code::InProgress(running.tag.clone(), running.progress);
-    core.encoder.untagged(Condition::Ok, Some(&code), "Still working");
+    // The line still keeps the client from timing out.
+    let code = (!core.config.withdrawn.has("INPROGRESS")).then_some(&code);
+    core.encoder.untagged(Condition::Ok, code, "Still working");
 }

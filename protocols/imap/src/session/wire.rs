@@ -75,10 +75,10 @@ adapter! {
 }
 
 adapter! {
-    /// A search text.
+    /// A search text. It is decomposed, because version 0.1.0 compares it as it arrives.
     folded: estafette_mime::Folded as String,
-    |text| text.as_str().to_owned(),
-    |text| Some(estafette_mime::Folded::verbatim(text))
+    |text| estafette_fold::decomposed(text.as_str()),
+    |text| Some(estafette_mime::Folded::new(&text))
 }
 
 adapter! {

@@ -7,7 +7,7 @@ use unicode_normalization::UnicodeNormalization;
 
 /// The longest field name in a property, in bytes.
 const NAME_MAX_BYTES: usize = 200;
-/// The most message IDs or URLs that are read from a field.
+/// The most message IDs that are read from a field.
 const ITEMS_MAX: usize = 10_000;
 
 /// The form in which a field is parsed.
@@ -37,22 +37,6 @@ const SHORTHANDS: [(&str, &str, Form); 11] = [
     ("sentAt", "Date", Form::Date),
 ];
 
-/// The only parsed form of a field of RFC 5322 or RFC 2369. Other fields have all forms.
-fn defined_form(name: &str) -> Option<Form> {
-    let name = name.to_ascii_lowercase();
-    Some(match name.strip_prefix("resent-").unwrap_or(&name) {
-        "subject" | "comments" | "keywords" | "list-id" => Form::Text,
-        "from" | "sender" | "reply-to" | "to" | "cc" | "bcc" => Form::Addresses,
-        "message-id" | "in-reply-to" | "references" => Form::MessageIds,
-        "date" => Form::Date,
-        "list-help" | "list-unsubscribe" | "list-subscribe" | "list-post" | "list-owner" | "list-archive" => {
-            Form::Urls
-        }
-        "received" | "return-path" => Form::Raw,
-        _ => return None,
-    })
-}
-
 /// A property of the form `header:NAME:asFORM:all`, or a convenience property.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Property<'a> {
@@ -70,7 +54,8 @@ impl<'a> Property<'a> {
             .or_else(|| Property::of_part(text))
     }
 
-    /// Parses a property of a body part; `None` also if the field does not have the form.
+    /// Parses a property of a body part. RFC 8621 §4.1.2 allows only some forms for the standard fields,
+    /// but clients use others, and each has one meaning.
     pub(crate) fn of_part(text: &'a str) -> Option<Property<'a>> {
         let text = text.strip_prefix("header:")?;
         let (text, all) = text.strip_suffix(":all").map_or((text, false), |rest| (rest, true));
@@ -85,11 +70,9 @@ impl<'a> Property<'a> {
             "asURLs" => Form::Urls,
             _ => return None,
         };
-        let plain = if form == Form::GroupedAddresses { Form::Addresses } else { form };
         let is_name =
             (1..=NAME_MAX_BYTES).contains(&name.len()) && name.bytes().all(|b| b.is_ascii_graphic());
-        let has_form = form == Form::Raw || defined_form(name).is_none_or(|defined| defined == plain);
-        (is_name && has_form).then_some(Property { name, form, all })
+        is_name.then_some(Property { name, form, all })
     }
 
     /// Reads the property from a header block.
@@ -190,7 +173,8 @@ fn parsed(value: &[u8], form: Form) -> Value {
             json!(groups(value).into_iter().flat_map(|group| group.addresses).collect::<Vec<_>>())
         }
         Form::GroupedAddresses => json!(groups(value)),
-        Form::MessageIds | Form::Urls => Some(bracketed(value)).filter(|items| !items.is_empty()).into(),
+        Form::MessageIds => Some(bracketed(value)).filter(|items| !items.is_empty()).into(),
+        Form::Urls => Some(super::urls::urls(value)).filter(|items| !items.is_empty()).into(),
         Form::Date => estafette_mime::date::parse(value).and_then(crate::date::format).into(),
     }
 }

@@ -10,6 +10,7 @@ mod parts;
 mod read;
 pub mod unsubscribe;
 mod unwrapped;
+mod urls;
 
 pub use compose::{Draft, Piece};
 pub use condition::{Condition, SORT_PROPERTIES, TextField, base_subject};

@@ -113,6 +113,21 @@ fn is_among(names: &str, name: &str) -> bool {
     names.split(' ').any(|known| known == name)
 }
 
+/// Drops the unknown names from the `argument` that lists properties, as [`crate::Get::among`] does. A
+/// malformed header property belongs to no extension, and is an error.
+fn known_only(
+    argument: &str,
+    mut names: Vec<String>,
+    is_known: impl Fn(&str) -> bool,
+) -> Result<Vec<String>, Error> {
+    let is_header = |name: &str| name.starts_with("header:");
+    if let Some(name) = names.iter().find(|name| is_header(name) && Property::of_part(name).is_none()) {
+        return Err(Error::argument(argument, format!("{name} is not a valid header property")));
+    }
+    names.retain(|name| is_header(name) || is_known(name));
+    Ok(names)
+}
+
 impl Shape {
     /// Reads `bodyProperties` and the arguments for body values. Without `properties`, the default
     /// ones apply, which include the metadata if the email `is_stored`.
@@ -130,24 +145,15 @@ impl Shape {
         let part_properties =
             part_properties.unwrap_or_else(|| PART_DEFAULTS.split(' ').map(str::to_owned).collect());
         let unwraps: bool = arguments.or_default("unwrap")?;
-        let is_known = |name: &str| {
+        let properties = known_only("properties", properties, |name| {
             METADATA.contains(&name)
                 || (unwraps && is_among(OF_VIEW, name))
                 || is_among(DEFAULTS, name)
                 || is_among("headers bodyStructure", name)
-                || Property::of_part(name).is_some()
-        };
-        if let Some(name) = properties.iter().find(|name| !is_known(name)) {
-            return Err(Error::argument("properties", format!("{name} is unknown")));
-        }
-        let is_known = |name: &str| {
-            is_among(PART_DEFAULTS, name)
-                || is_among("headers subParts", name)
-                || Property::of_part(name).is_some()
-        };
-        if let Some(name) = part_properties.iter().find(|name| !is_known(name)) {
-            return Err(Error::argument("bodyProperties", format!("{name} is unknown")));
-        }
+        })?;
+        let part_properties = known_only("bodyProperties", part_properties, |name| {
+            is_among(PART_DEFAULTS, name) || is_among("headers subParts", name)
+        })?;
         let max: Option<usize> = arguments.take("maxBodyValueBytes")?;
         Ok(Shape {
             properties,

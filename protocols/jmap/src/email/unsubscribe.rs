@@ -1,7 +1,7 @@
 //! Finds the URL for unsubscribing with one click (RFC 8058).
 
-use super::header::bracketed;
-use estafette_mime::{field_values, fields};
+use super::urls::urls;
+use estafette_mime::{FIELD_MAX_BYTES, decode_words, field_values, fields};
 
 /// The body of the request, and the value of `List-Unsubscribe-Post` (RFC 8058 §3.1).
 pub const ONE_CLICK: &str = "List-Unsubscribe=One-Click";
@@ -45,13 +45,20 @@ fn is_signed(block: &[u8]) -> bool {
     signatures.len() <= SIGNATURES_MAX && signers.take(SIGNATURES_MAX).any(is_covered)
 }
 
+/// Whether the value of `List-Unsubscribe-Post` means [`ONE_CLICK`]. Senders encode it, quote it, and
+/// vary its hyphens and spaces.
+fn offers_one_click(value: &[u8]) -> bool {
+    let letters = |text: &str| text.replace(|sign: char| !sign.is_alphanumeric(), "").to_ascii_lowercase();
+    letters(&decode_words(value, FIELD_MAX_BYTES)) == letters(ONE_CLICK)
+}
+
 /// Returns the `https` URL that [`ONE_CLICK`] may be posted to, given the header of a message. The
 /// caller must know that this server wrote the header down to [`QUEUE_ID_FIELD`].
 pub fn one_click_url(block: &[u8]) -> Option<String> {
     // A signature covers the last instance of a field.
     let post = field_values(block, "List-Unsubscribe-Post").last()?;
-    let urls = bracketed(field_values(block, "List-Unsubscribe").last()?);
-    let is_offered = post.trim_ascii().eq_ignore_ascii_case(ONE_CLICK.as_bytes()) && is_signed(block);
+    let urls = urls(field_values(block, "List-Unsubscribe").last()?);
+    let is_offered = offers_one_click(post) && is_signed(block);
     urls.into_iter().find(|url| is_offered && url.to_ascii_lowercase().starts_with("https://"))
 }
 
@@ -69,6 +76,19 @@ mod tests {
         let header = HEADER.replace("header.d=", "header.i=news@");
         assert_eq!(one_click_url(header.as_bytes()), None);
         assert!(one_click_url(header.replace("v=1;", "v=1; i=News@example.net;").as_bytes()).is_some());
+    }
+
+    #[test]
+    fn one_click_reads_both_fields_as_senders_write_them() {
+        for (from, to) in [
+            ("<https://example.net/u?Id=1>", "=?us-ascii?Q?=3Chttps=3A=2F=2Fexample=2Enet=2Fu=3FId=3D1=3E?="),
+            ("<https://example.net/u?Id=1>", "https://example.net/u?Id=1"),
+            ("List-Unsubscribe=One-Click", "=?utf-8?Q?List-Unsubscribe=3DOne-Click?="),
+            ("List-Unsubscribe=One-Click", "ListUnsubscribe = One-Click"),
+        ] {
+            let url = one_click_url(HEADER.replace(from, to).as_bytes());
+            assert_eq!(url.as_deref(), Some("https://example.net/u?Id=1"), "{to}");
+        }
     }
 
     #[test]

@@ -2,8 +2,8 @@
 //! stored one, and its replacement or a message. Mail never goes to the user, and has only
 //! CRLF line endings.
 
-use estafette_dav::itip::{self, Actor, Incoming, Post, Recipient};
-use estafette_dav::{Calendar, TimeRange, Zone, card};
+use estafette_dav::itip::{self, Actor, Incoming, Opened, Post, Recipient};
+use estafette_dav::{Birthday, Calendar, TimeRange, Zone, card};
 
 const YEAR_2027: TimeRange = TimeRange { start: 1_798_761_600, end: 1_830_297_600 };
 
@@ -16,6 +16,10 @@ pub(super) fn run(data: &[u8]) {
     let (first, second) = text.split_once('\0').unwrap_or((&text, ""));
     if let Ok(card) = card::parse(first) {
         assert!(card.to_string().starts_with("BEGIN:VCARD\r\n"));
+    }
+    if let Some(birthday) = Birthday::of_card(first) {
+        assert!(Calendar::parse(&birthday.to_event("a")).is_ok());
+        assert_eq!(Birthday::from_bytes(&birthday.to_bytes()), Some(birthday));
     }
     let Ok(mut stored) = Calendar::parse(first) else { return };
     let zone = Zone::parse(first).ok();
@@ -39,7 +43,14 @@ fn schedule(stored: &mut Calendar, second: &str) {
         now: YEAR_2027.start,
     };
     let mut new = Calendar::parse(second).ok();
-    new.iter_mut().for_each(|new| itip::merge(stored, new, actor));
+    if let Some(new) = &mut new {
+        itip::merge(stored, new, actor);
+        itip::keep_answers(Some(stored), new, actor, false);
+        itip::note_deleted(stored, new, true);
+    }
+    if let Ok(opened) = Opened::parse(second, "bob@example.net".to_owned()) {
+        let _ = (opened.standing(Some(stored), actor), opened.copy(Some(stored), actor));
+    }
     for message in itip::schedule(Some(stored), new.as_mut(), actor).unwrap_or_default() {
         assert!(!message.purpose.has_status() || !message.to.iter().any(|to| is_own(to)));
         assert!(message.text.split("\r\n").all(|line| !line.contains(['\r', '\n'])));

@@ -3,6 +3,7 @@
 
 use crate::session::{Config, Mailboxes, Session};
 use crate::{Driver, End, Latency, Rng, head, play, wire};
+use estafette_imap::session::Withdrawn;
 use flate2::write::{DeflateDecoder, DeflateEncoder};
 use std::io::Write;
 use std::sync::Arc;
@@ -27,8 +28,12 @@ fn find(text: &[u8], part: &[u8]) -> Option<usize> {
 pub(super) fn run(data: &[u8]) {
     let (settings, rng, input) = head(data);
     let unsent_bytes_max = if settings & 2 == 0 { 256 * 1024 } else { 40 };
-    let config =
-        Config { login_without_tls: true, unauthenticate: false, unsent_bytes_max, ..Config::default() };
+    let config = Config {
+        login_without_tls: true,
+        withdrawn: Withdrawn::of(["UNAUTHENTICATE"]),
+        unsent_bytes_max,
+        ..Config::default()
+    };
     let is_raw = settings & 1 != 0;
     let packed = if is_raw {
         input[..input.len().min(RAW_MAX_BYTES)].to_vec()

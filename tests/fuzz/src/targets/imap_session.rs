@@ -4,6 +4,7 @@
 use crate::session::{Config, Mailboxes, Session};
 use crate::{Driver, End, Latency, bounded, head, play, play_with_events, wire};
 use estafette_imap::codec::framer::Limits;
+use estafette_imap::session::Withdrawn;
 use std::sync::Arc;
 
 /// The input after this marker becomes the last message of the INBOX.
@@ -27,7 +28,7 @@ const PARTS: &[u8] = b"MIME-Version: 1.0\r\nContent-Type: multipart/mixed; bound
 fn config(settings: u8) -> Config {
     let mut config = Config { login_without_tls: settings & 1 == 0, ..Config::default() };
     // The target `imap_compress` covers compression.
-    config.compress = false;
+    config.withdrawn = Withdrawn::of(["COMPRESS=DEFLATE"]);
     config.jmap_url = Some("https://mail.example.org/.well-known/jmap".to_owned());
     if settings & 2 != 0 {
         config.limits_before_login = SMALL;

@@ -32,6 +32,7 @@ fn initial_state() -> Vec<Command> {
         size: 100,
         blob: BlobHash([number; 32]),
         links: vec![u64::from(number / 3)].into(),
+        has_files: None,
     };
     let deliver = |number: u8| Action::Deliver {
         id: DeliveryId { message: [number; 16], recipient: 0 },

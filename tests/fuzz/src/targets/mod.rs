@@ -19,6 +19,7 @@ mod dkim_sign;
 mod dns_check;
 mod dns_policy;
 mod dsn_recipients;
+mod file_text;
 mod filter_feed;
 mod filter_message;
 mod filter_received;
@@ -98,6 +99,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("dns_check", dns_check::run),
     ("dns_policy", dns_policy::run),
     ("dsn_recipients", dsn_recipients::run),
+    ("file_text", file_text::run),
     ("filter_feed", filter_feed::run),
     ("filter_message", filter_message::run),
     ("filter_received", filter_received::run),

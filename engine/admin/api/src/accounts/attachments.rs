@@ -87,6 +87,7 @@ async fn put(
             size: body.len(),
             blob: body.hash(),
             links: Default::default(),
+            has_files: None,
         },
         quota: account.quota_bytes,
     };

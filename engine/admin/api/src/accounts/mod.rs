@@ -62,6 +62,8 @@ pub(super) async fn with_usage(api: &Api, infos: Vec<AccountInfo>) -> Vec<wire::
         infos.iter().filter_map(|info| api.mail.account_ref(AccountId(info.id))).collect();
     let known: BTreeMap<AccountId, Option<AccountActivity>> =
         at.iter().map(|at| at.account).zip(api.mail.activity(&at).await).collect();
+    let ids = infos.iter().map(|info| AccountId(info.id)).collect();
+    let failures = crate::login::credentials::outcome::failed_invitations(api, ids).await;
     let with_usage = |info: AccountInfo| {
         let activity = known.get(&AccountId(info.id)).copied().unwrap_or(Some(AccountActivity::default()));
         let awaits_data = api.directory().awaits_data(AccountId(info.id));
@@ -71,6 +73,7 @@ pub(super) async fn with_usage(api: &Api, infos: Vec<AccountInfo>) -> Vec<wire::
             |feature: &wire::Feature| !estafette_directory::Permission::from(*feature).is_in(permissions);
         wire::AccountDetails {
             awaits_data,
+            invitation_failure: failures.get(&AccountId(info.id)).cloned(),
             disabled_features: wire::Feature::ALL.into_iter().filter(is_off).collect(),
             account: info,
             used_bytes: activity.map(|activity| activity.bytes),

@@ -203,8 +203,9 @@ fn web_to_wire(directory: &Directory, caller: Caller, session: &WebSession) -> O
 }
 
 fn is_found(session: &wire::Session, search: &str) -> bool {
-    let texts = [&session.username, &session.client, &session.listener].into_iter().chain(&session.address);
-    search.is_empty() || texts.map(|text| text.to_lowercase()).any(|text| text.contains(search))
+    let mut texts =
+        [&session.username, &session.client, &session.listener].into_iter().chain(&session.address);
+    texts.any(|text| estafette_fold::contains(text, search))
 }
 
 /// Executes a request on the web sessions. A session that has switched to a linked account belongs

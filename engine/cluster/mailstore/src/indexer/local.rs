@@ -144,8 +144,20 @@ impl MailStore {
                     task.own_below = task.own_below.max(end.0);
                     task.request.due_below = task.request.due_below.max(end.0);
                 }
+                // The other accounts get their turn between two segments.
+                Step::Upgrade(_) if task.is_upgrading => {
+                    task.is_upgrading = false;
+                    return Ok(Some(Lane::Local));
+                }
+                Step::Upgrade(end) => {
+                    task.is_upgrading = true;
+                    task.request.may_lag = true;
+                    task.request.due_below = task.request.due_below.max(end.0);
+                }
                 Step::Other => {}
             }
+            // Nobody waits for an upgrade, so it keeps to the indexer's share even on an idle node.
+            self.indexer.has_changes.fetch_or(task.is_upgrading, Ordering::Relaxed);
             Ok(writer.step(limits, now_ms)?.then_some(Lane::Local))
         });
         Ok(next?.flatten())

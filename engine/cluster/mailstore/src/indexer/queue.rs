@@ -60,11 +60,21 @@ pub(super) struct Task {
     pub(super) own_below: u64,
     /// When the leader first put this node off, since the latest segment arrived.
     pub(super) waiting_since: Option<Instant>,
+    /// Whether an upgrade has dropped a segment. The account stays first in its lane until the segment
+    /// is replaced, or else all accounts would lack one at the same time.
+    pub(super) is_upgrading: bool,
 }
 
 impl Task {
     pub(super) fn new(at: AccountRef) -> Task {
-        Task { at, request: Request::default(), wanted: 0, own_below: 0, waiting_since: None }
+        Task {
+            at,
+            request: Request::default(),
+            wanted: 0,
+            own_below: 0,
+            waiting_since: None,
+            is_upgrading: false,
+        }
     }
 }
 
@@ -157,7 +167,12 @@ impl Queue {
     }
 
     fn push(&self, state: &mut State, lane: Lane, task: Task) {
-        state.lanes.get_mut(lane).push_back(task);
+        let tasks = state.lanes.get_mut(lane);
+        if task.is_upgrading && lane == Lane::Local {
+            tasks.push_front(task);
+        } else {
+            tasks.push_back(task);
+        }
         self.wake(lane);
     }
 

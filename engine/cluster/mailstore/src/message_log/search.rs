@@ -42,17 +42,27 @@ impl MailStore {
             _ => None,
         });
         let Hits { positions, next } = Hits::merge(hits.collect(), search.limit, search.after.is_some());
+        let Gathered { value: mut traces, unreachable: silent } =
+            self.traces_at(positions, &search.viewer).await;
+        unreachable.extend(silent);
+        // Another shard may know of a later status.
+        traces.retain(|trace| search.filter.matches(trace));
+        Gathered { value: TracePage { traces, next }, unreachable }
+    }
+
+    /// Returns the histories of the messages at these positions, in their order, as far as the viewer may
+    /// see them. Without positions, no shard is asked.
+    #[crate::boxed]
+    pub async fn traces_at(&self, positions: Vec<Position>, viewer: &Viewer) -> Gathered<Vec<Trace>> {
+        let mut unreachable = BTreeSet::new();
         let mut records = BTreeMap::<QueueId, Vec<Record>>::new();
         if !positions.is_empty() {
             for record in self.records(Query::Records(positions.clone()), &mut unreachable).await {
                 records.entry(record.id).or_default().push(record);
             }
         }
-        let traces =
-            positions.iter().filter_map(|at| Trace::assemble(records.remove(&at.id)?, &search.viewer));
-        // Another shard may know of a later status.
-        let traces = traces.filter(|trace| search.filter.matches(trace)).collect();
-        Gathered { value: TracePage { traces, next }, unreachable }
+        let traces = positions.iter().filter_map(|at| Trace::assemble(records.remove(&at.id)?, viewer));
+        Gathered { value: traces.collect(), unreachable }
     }
 
     /// Returns the history of one message, as far as the viewer may see it.

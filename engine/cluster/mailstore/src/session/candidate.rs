@@ -19,7 +19,11 @@ pub struct Candidate<'a> {
 
 impl<'a> Candidate<'a> {
     pub(super) fn new(source: Source<'a>, keywords: &'a KeywordTable, message: Message) -> Candidate<'a> {
-        Candidate { message, keywords, content: Content::new(source, message.row.blob) }
+        Candidate {
+            message,
+            keywords,
+            content: Content::of_email(source, message.row.email, message.row.blob),
+        }
     }
 
     /// Its UID and row.

@@ -216,7 +216,8 @@ impl<Q: Query> Search<Q> {
         }
         let mut possible = UidSet::new();
         let mut proven = UidSet::new();
-        visit_flags(&self.view, self.at, &self.rest, |message| match proposed.verdict(message.email) {
+        let mut verdict = proposed.verdicts();
+        visit_flags(&self.view, self.at, &self.rest, |message| match verdict(message.email) {
             Verdict::Excluded => {}
             Verdict::Possible => possible.insert(message.uid),
             Verdict::Proven => proven.insert(message.uid),

@@ -216,8 +216,7 @@ impl Authenticator {
     fn items(&self, (customer, started_ms, search, first, limit): ItemQuery) -> Option<ItemPage> {
         let report =
             self.reports(CustomerId(customer)).into_iter().find(|one| one.run.started_ms == started_ms)?;
-        let search = search.trim().to_lowercase();
-        let is_wanted = |item: &&LdapItem| search.is_empty() || item.name.to_lowercase().contains(&search);
+        let is_wanted = |item: &&LdapItem| estafette_fold::contains(&item.name, search.trim());
         let wanted = || report.items.iter().filter(is_wanted);
         Some((wanted().skip(first).take(limit).cloned().collect(), wanted().count()))
     }

@@ -33,7 +33,7 @@ impl Item {
         let pieces = tier.mail.store().blob_with_len(row.blob, row.size).all().ok()?;
         let message = Bytes::from(pieces.concat());
         let summary = Some(summary::of(&message).encode()).filter(|row| row.len() <= SUMMARY_MAX_BYTES)?;
-        let is_fit = is_fully_indexable(Content::new(tier.mail.source(at), row.blob), row.size)?;
+        let is_fit = is_fully_indexable(Content::of_email(tier.mail.source(at), id, row.blob), row.size)?;
         is_fit.then_some(Item { id, blob: row.blob, message, summary: Some(summary) })
     }
 }

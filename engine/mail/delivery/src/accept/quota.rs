@@ -11,7 +11,7 @@ use super::{Acceptor, Job, Place, Problem, fault, low};
 use crate::edits::Version;
 use crate::plan::{self, Mailbox, Owners, Plan};
 use crate::report_address::ReportAddress;
-use estafette_directory::{Account, Directory, Targets};
+use estafette_directory::{Account, Directory, FORMAT_V0_2, Targets};
 use estafette_mailbox::{AccountRef, Action, Command};
 use estafette_mailstore::{Clearance, NewRecipient, UNLIMITED_WITH_GRACE, max_messages};
 use estafette_queue::{LocalAction, WaitingCopy};
@@ -58,8 +58,11 @@ fn exceeds(used: u64, size: u64, quota: u64) -> bool {
 impl Acceptor {
     /// Builds the command of a delivery, with the account's limit on messages.
     pub(super) fn limited(&self, account: AccountId, action: Action) -> Command {
-        let max_messages = max_messages(&self.directory().read(), account, &action);
-        Command { max_messages, ..Command::new(account, action) }
+        let directory = self.directory().read();
+        let max_messages = max_messages(&directory, account, &action);
+        let is_needed = directory.format() >= FORMAT_V0_2 && action.depends_on_format();
+        let cluster_format = is_needed.then_some(directory.format());
+        Command { max_messages, cluster_format, ..Command::new(account, action) }
     }
 
     /// Returns whether an account that has these bytes and messages cannot take `size` more bytes.

@@ -156,7 +156,16 @@ impl Notifier {
     /// As [`Notifier::send`]; [`Error::Deferred`] also at a sending limit.
     #[crate::boxed]
     pub async fn send_for(&self, author: Author, notice: Notice) -> Result<(), Error> {
-        let id = EntryId(queue_id()?);
+        self.send_with_id(QueueId(queue_id()?), author, notice).await
+    }
+
+    /// Like [`Notifier::send_for`], under a queue ID by which the caller finds the notice in the message log.
+    ///
+    /// # Errors
+    /// As [`Notifier::send_for`].
+    #[crate::boxed]
+    pub async fn send_with_id(&self, id: QueueId, author: Author, notice: Notice) -> Result<(), Error> {
+        let id = EntryId(id.0);
         let Some((account, language)) = self.early_welcome(&notice) else {
             return self.send_as(id, author, notice).await;
         };

@@ -5,7 +5,7 @@
 
 use super::{Notice, ServiceSender, language, text};
 use crate::{Acceptor, delivery, summary_of_blob};
-use estafette_mailbox::{AccountRef, Action, AutoReplyKey, AutoReplyLimits, Response, Target, ThreadLinks};
+use estafette_mailbox::{AccountRef, Action, AutoReplyKey, AutoReplyLimits, NewMessage, Response, Target};
 use estafette_mailstore::Error;
 use estafette_queue::{Entry, EntryId, FileTarget};
 use estafette_raft::NewBlob;
@@ -81,8 +81,8 @@ impl Acceptor {
         if response == Response::Done
             && let Some(notice) = self.compose_daily(at.account, daily)
         {
-            let blob = (notice.hash(), notice.len(), ThreadLinks::of_blob(&notice).unwrap_or_default());
-            let action = delivery(id.0, at.account, blob, quota, &FileTarget::default(), &Target::Inbox);
+            let content = NewMessage::arriving(&notice);
+            let action = delivery(id.0, at.account, content, quota, &FileTarget::default(), &Target::Inbox);
             self.locator().mailbox(at, action, vec![notice]).await?;
         }
         Ok(())

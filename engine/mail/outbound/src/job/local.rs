@@ -5,7 +5,7 @@ use crate::Error;
 use crate::dsn::{self, Inputs, Returned};
 use estafette_delivery::{Author, Incoming, Problem};
 use estafette_directory::Directory;
-use estafette_mailbox::{AccountRef, Target, ThreadLinks};
+use estafette_mailbox::{AccountRef, NewMessage, Target};
 use estafette_node::admission::{offload, pace};
 use estafette_queue::{
     Command, DsnKind, Entry, EntryId, FileTarget, LastReply, LocalAction, State, WaitingCopy,
@@ -113,7 +113,7 @@ impl Job<'_> {
         let action = estafette_delivery::delivery(
             entry.message,
             account,
-            (entry.body, entry.size, ThreadLinks::of_blob(&body).unwrap_or_default()),
+            NewMessage::arriving(&body),
             quota,
             filing,
             &Target::Inbox,

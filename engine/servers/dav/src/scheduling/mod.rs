@@ -3,17 +3,20 @@
 //!
 //! This module plans a change. `outbox` stores and sends its messages, `job` finds the accounts that have
 //! some, `imip` mails them, and `inbox` applies them. `observer` finds those that arrive by mail, and
-//! `post` answers requests for busy times. `shared` has the rules for shared calendars.
+//! `post` answers requests for busy times. `shared` has the rules for shared calendars, `deletion` those
+//! for deleted meetings and calendars, and `opened` serves the reader of a mail.
 //!
 //! Invariants:
 //! - No message is sent for a change that was not stored, and none of a stored change is lost.
 //! - Each recipient gets the messages about one meeting in order, and a colleague gets each once.
 //! - A message reaches a colleague's calendar only after submission has accepted it as mail.
 
+pub(crate) mod deletion;
 mod imip;
 pub(crate) mod inbox;
 pub(crate) mod job;
 pub(crate) mod observer;
+pub(crate) mod opened;
 mod outbox;
 pub(crate) mod people;
 mod post;
@@ -24,17 +27,12 @@ use crate::context::{Context, OrFail};
 use crate::digest;
 use crate::http::Call;
 use crate::target::Home;
-use estafette_dav::itip::{self, Actor, Message, Purpose};
+use estafette_dav::itip::{self, Actor};
 use estafette_dav::{Calendar, Condition, Error};
 use estafette_mailbox::{Document, DocumentEdit};
 use estafette_node::admission::yield_turn;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::AccountId;
-
-/// The collection with the SEQUENCE of the latest cancellation of each deleted meeting.
-const CANCELLED: &str = "x/cancelled";
-/// The number of deleted meetings that are remembered.
-const CANCELLED_MAX: u64 = 200;
 
 /// How a meeting has come into its calendar.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -78,6 +76,24 @@ impl State {
 /// The value of the header `Schedule-Tag`; `None` unless the document is a meeting.
 pub(crate) fn schedule_tag(document: &Document) -> Option<String> {
     State::of(document).map(|state| format!("\"{}\"", hex::encode(state.tag)))
+}
+
+/// Whether a request has `Schedule-Reply: F` (RFC 6638 §8.1), which suppresses all messages.
+fn is_silent(call: &Call) -> bool {
+    call.header("schedule-reply").is_some_and(|value| value.eq_ignore_ascii_case("F"))
+}
+
+/// Keeps in `new` what its author may not change, and notes the occurrences that an attendee deletes.
+fn protect(origin: Origin, old: Option<&Calendar>, new: &mut Calendar, actor: Actor<'_>, is_silent: bool) {
+    match (origin, old) {
+        (Origin::Organized, _) => itip::keep_answers(old, new, actor, is_silent),
+        (Origin::Delivered, Some(old)) => {
+            itip::keep_other_answers(old, new, actor);
+            itip::note_deleted(old, new, true);
+        }
+        (Origin::Stored, Some(old)) => itip::note_deleted(old, new, false),
+        (_, None) => {}
+    }
 }
 
 /// A stored calendar object.
@@ -209,22 +225,6 @@ impl Context {
         (accounts.into_iter().find(attends).unwrap_or(self.account.id), None)
     }
 
-    fn last_cancellation(&self, name: &str) -> Result<Option<u32>, Error> {
-        let document = self.view.document(CANCELLED, name).or_fail()?;
-        Ok(document.and_then(|one| one.summary.first_chunk().copied()).map(u32::from_be_bytes))
-    }
-
-    /// Remembers the SEQUENCE with which a meeting is deleted, in case a client stores it again.
-    fn note_cancellation(&self, key: [u8; 16], messages: &[Message]) -> Result<Vec<DocumentEdit>, Error> {
-        let cancellations = messages.iter().filter(|message| message.purpose == Purpose::Cancel);
-        let Some(sequence) = cancellations.map(|message| message.sequence).max() else {
-            return Ok(Vec::new());
-        };
-        let summary = sequence.to_be_bytes().to_vec();
-        let document = Document { tag: digest(&summary), key, summary, ..Document::default() };
-        self.append((CANCELLED, CANCELLED_MAX), hex::encode(key), document, Vec::new())
-    }
-
     /// The version from which a change in `collection` starts. Many clients move an event to another
     /// calendar with PUT and DELETE, which must neither invite nor cancel.
     fn baseline(
@@ -253,8 +253,7 @@ impl Context {
         })
     }
 
-    /// Plans the messages for replacing `old` with `new`, and updates `new`. `Schedule-Reply: F` (RFC 6638
-    /// §8.1) suppresses all of them.
+    /// Plans the messages for replacing `old` with `new`, and updates `new`.
     pub(crate) fn plan(
         &mut self,
         call: &Call,
@@ -293,11 +292,14 @@ impl Context {
         if let Some(old) = old.as_ref().filter(|_| is_organized) {
             self.check_organizer(old, new.as_deref_mut())?;
         }
-        let cancelled = self.last_cancellation(&hex::encode(key))?.max(self.elsewhere.cancelled);
+        let cancelled = self.last_cancellation(&key)?.max(self.elsewhere.cancelled);
         let is_deletion = new.is_none();
         let is_user = sender == self.user.account;
-        let is_silent = call.header("schedule-reply").is_some_and(|value| value.eq_ignore_ascii_case("F"))
-            || (self.elsewhere.is_moving && is_user && !is_update);
+        let is_silent = is_silent(call) || (self.elsewhere.is_moving && is_user && !is_update);
+        if let Some(new) = new.as_deref_mut() {
+            let old = old.as_ref().filter(|_| is_organized || organizers.first() == organizers.last());
+            self.as_actor(sender, organizer.as_deref(), |actor| protect(origin, old, new, actor, is_silent));
+        }
         let messages = self.as_actor(sender, organizer.as_deref(), |actor| match is_silent {
             true => Ok(Vec::new()),
             false => itip::schedule(old.as_ref(), new, Actor { cancelled, ..actor }),
@@ -310,7 +312,7 @@ impl Context {
         if !is_user {
             self.check_deputy((collection, &key), is_deletion, &mut messages)?;
         }
-        let mut edits = if is_deletion { self.note_cancellation(key, &messages)? } else { Vec::new() };
+        let mut edits = if is_deletion { self.note_deletion(key, &messages)? } else { Vec::new() };
         edits.extend(self.enqueue(sender, key, messages)?);
         Ok(Plan { edits, origin })
     }

@@ -114,7 +114,7 @@ impl Context {
                     .iter()
                     .all(|message| !message.purpose.has_status());
         }
-        Ok(Answer::record(&Elsewhere { is_moving, cancelled: self.last_cancellation(&hex::encode(key))? }))
+        Ok(Answer::record(&Elsewhere { is_moving, cancelled: self.last_cancellation(&key)? }))
     }
 
     /// The objects with a UID that the user may change in other calendars than `collection`.

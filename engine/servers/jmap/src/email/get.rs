@@ -131,7 +131,7 @@ pub(crate) fn get_threads(context: &mut Context, mut arguments: Fields) -> Resul
         }
     }
     let state = view.states().of(DataType::Thread).to_string();
-    Get { ids: Some(ids), ..call }.among(found, &["id", "emailIds"], &state, &context.budget)
+    Get { ids: Some(ids), ..call }.among(found, &state, &context.budget)
 }
 
 /// Parses a blob. `Ok(None)` stands for one that is not a message.

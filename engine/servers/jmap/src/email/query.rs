@@ -418,18 +418,23 @@ pub(crate) fn get_snippets(context: &mut Context, mut arguments: Fields) -> Resu
             continue;
         };
         let read = || matcher.search.snippet(&email).or_fail();
-        let (subject, preview) = match context.unless_lost(email.blob, read) {
-            Ok(Some(snippet)) => (snippet.subject, snippet.preview),
+        let found = match context.unless_lost(email.blob, read) {
+            Ok(Some(found)) => found,
             Ok(None) => {
                 not_found.push(id);
                 continue;
             }
             // A snippet that cannot be determined is null (RFC 8621 §5).
-            Err(error) if error == crate::error::message_unavailable() => (None, None),
+            Err(error) if error == crate::error::message_unavailable() => Default::default(),
             Err(error) => return Err(error),
         };
-        let snippet = json!({"emailId": Id::Email.of(email.id.0), "subject": subject, "preview": preview});
-        list.push(context.budget.charge(snippet)?);
+        let id = Id::Email.of(email.id.0);
+        let mut snippet = object(json!({"emailId": id, "subject": found.subject, "preview": found.preview}));
+        if context.using.contains(&estafette_jmap::Capability::Webmail) {
+            let file = found.file.map(|file| json!({"name": file.name, "preview": file.preview}));
+            snippet.insert("attachment".to_owned(), file.into());
+        }
+        list.push(context.budget.charge(snippet.into())?);
     }
     Ok(object(json!({"list": list, "notFound": Some(not_found).filter(|ids| !ids.is_empty())})))
 }

@@ -202,17 +202,18 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
         match context.created.number(Id::Email, id) {
             Some(number) => {
                 edits.push(Edit::DestroyEmail { id: EmailId(number) });
-                destroyed.push(Id::Email.of(number));
+                destroyed.push(EmailId(number));
             }
             None => response.destroy(id, Err(Error::not_found()))?,
         }
     }
+    edits.extend(super::destroyed::hold(context, &view, &destroyed)?);
     let mut outcomes = context.edit_each(edits, Vec::new())?.into_iter();
     for (id, outcome) in updated.iter().zip(&mut outcomes) {
         response.update(id, outcome.map(|_| Object::new()))?;
     }
     for (id, outcome) in destroyed.iter().zip(outcomes) {
-        response.destroy(id, outcome.map(drop))?;
+        response.destroy(&Id::Email.of(id.0), outcome.map(drop))?;
     }
     Ok(context.finish_set(response))
 }

@@ -1,7 +1,7 @@
 //! Upload and download of blobs (RFC 8620 §6.1 and §6.2). Only one chunk of a blob is in memory.
 
 use super::{declared_size, json, next_piece, paced, parameter};
-use crate::blob::{Content, uploader};
+use crate::blob::{Content, UPLOAD_RETENTION_MS, uploader};
 use crate::context::Context;
 use crate::error::{OrFail, failure, problem, refused};
 use crate::{Jmap, User};
@@ -20,8 +20,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long an upload is kept, in ms.
-const UPLOAD_RETENTION_MS: u64 = 6 * 3600 * 1000;
 /// The timeout for the whole body of an upload.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(570);
 const OCTET_STREAM: &str = "application/octet-stream";

@@ -103,6 +103,7 @@ impl Guard<'_> {
             ObjectKind::Submission if may_send(self.rights) => Ok(()),
             ObjectKind::Identity => require(self.rights.whole(), Rights::POST | Rights::ADMINISTER),
             ObjectKind::Snooze => require(self.rights.whole(), snoozing),
+            ObjectKind::Upload => require(self.rights.anywhere(), Rights::INSERT),
             _ => Err(Error::new("forbidden", "only the owner of the account may do this")),
         }
     }

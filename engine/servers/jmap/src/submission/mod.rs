@@ -41,18 +41,6 @@ use std::net::IpAddr;
 use std::num::NonZeroU64;
 
 pub(crate) const SUBMISSIONS: DataType = DataType::Object(ObjectKind::Submission);
-const PROPERTIES: [&str; 10] = [
-    "id",
-    "identityId",
-    "emailId",
-    "threadId",
-    "envelope",
-    "sendAt",
-    "undoStatus",
-    "deliveryStatus",
-    "dsnBlobIds",
-    "mdnBlobIds",
-];
 /// How long a finished submission is kept, in ms.
 const RETENTION_MS: u64 = 7 * 24 * 3600 * 1000;
 /// How often a step is tried while other submissions of the account change.
@@ -243,7 +231,7 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
         }
         found.push(object(context.budget.charge(rendered.into())?));
     }
-    call.among(found, &PROPERTIES, &state(&view), &context.budget)
+    call.among(found, &state(&view), &context.budget)
 }
 
 type Test = Box<dyn Fn(&Record) -> bool>;

@@ -40,7 +40,6 @@ use std::time::Duration;
 
 const KIND: ObjectKind = ObjectKind::PushSubscription;
 const SUBSCRIPTIONS: DataType = DataType::Object(KIND);
-const PROPERTIES: [&str; 5] = ["id", "deviceClientId", "verificationCode", "expires", "types"];
 /// The most subscriptions of an account. The changes to all of them must fit into one log entry, because
 /// only the first entry of an edit is guarded by the state.
 const ACCOUNT_SUBSCRIPTIONS_MAX: usize = 20;
@@ -232,7 +231,7 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
     }
     let all = own(context, &context.view()?)?;
     let list = all.iter().map(|(id, record)| record.render(context, *id)).collect();
-    let mut response = call.among(list, &PROPERTIES, "", &context.budget)?;
+    let mut response = call.among(list, "", &context.budget)?;
     response.remove("state");
     Ok(response)
 }

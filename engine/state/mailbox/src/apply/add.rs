@@ -11,6 +11,7 @@ use crate::flags::SystemFlags;
 use crate::messages::Placed;
 use crate::read::MessageFlags;
 use crate::rows::{Delivered, MessageState, NameRow, SpecialUse};
+use estafette_record::format::FORMAT_V0_2;
 use estafette_types::MailboxName;
 use estafette_types::{MailboxId, Uid, UidSet};
 
@@ -254,13 +255,17 @@ impl Applier<'_> {
     /// Makes a message an email. The command must give it a copy.
     pub(super) fn register(&mut self, message: &NewMessage) -> Result<MessageState, Abort> {
         let now = i64::try_from(self.context.time_ms).unwrap_or(i64::MAX);
-        self.new_email(EmailContent {
+        let state = self.new_email(EmailContent {
             cold: None,
             blob: message.blob,
             size: message.size,
             received_ms: message.internal_date_ms.unwrap_or(now),
             links: message.links.clone(),
-        })
+        })?;
+        if message.has_files == Some(true) && self.cluster_format >= FORMAT_V0_2 {
+            self.queue_files(state.email);
+        }
+        Ok(state)
     }
 
     /// Gives a copy a new email if its own has too many.

@@ -25,7 +25,14 @@ fn run(tx: &mut Transaction, time_ms: u64, command: &Command) {
 fn append(mailbox: MailboxId, count: usize) -> Action {
     let blob = BlobHash([9; 32]);
     let flags = SystemFlags::DELETED.into();
-    let message = NewMessage { flags, internal_date_ms: Some(1), size: 1, blob, links: vec![1].into() };
+    let message = NewMessage {
+        flags,
+        internal_date_ms: Some(1),
+        size: 1,
+        blob,
+        links: vec![1].into(),
+        has_files: None,
+    };
     Action::Append { mailbox, messages: vec![message; count], quota: None }
 }
 

@@ -145,6 +145,7 @@ impl Applier<'_> {
         let content = read::content(&*self.tx, self.at, email)?;
         self.remove_row(self.at.indexed(Kind::Email, email.0));
         self.release_content(email, &content);
+        self.erase_texts(email)?;
         content.links.iter().try_for_each(|link| self.release_link(link))?;
         self.changes.push(Change::Erased { email, links: content.links });
         Ok(())

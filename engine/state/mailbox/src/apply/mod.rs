@@ -9,6 +9,7 @@
 //! mailboxes by ID, and `objects` stores objects and annotations. Every command ends in `index`
 //! and `threads`, which update emails, and in `log`, which records its changes. `history` keeps what
 //! they overwrite, `messages` writes the pages of a mailbox, and `cold` moves content to and from packs.
+//! `extracted` stores the texts of attached files.
 
 mod add;
 pub(crate) mod auto_reply;
@@ -19,6 +20,7 @@ mod cold;
 mod delivery;
 mod documents;
 mod edit;
+mod extracted;
 mod folders;
 mod history;
 mod index;
@@ -300,6 +302,7 @@ impl<'a> Applier<'a> {
             Action::Mirror(mirror) => self.mirror(mirror),
             Action::History(action) => self.history(action),
             Action::Cold(action) => self.cold(action),
+            Action::Extraction(action) => self.extraction(action),
         }
     }
 
@@ -434,7 +437,14 @@ mod tests {
         let mut tx = store.transaction();
         let blob = BlobHash([9; 32]);
         let flags = Flags::default();
-        let message = NewMessage { flags, internal_date_ms: None, size: 1, blob, links: Default::default() };
+        let message = NewMessage {
+            flags,
+            internal_date_ms: None,
+            size: 1,
+            blob,
+            links: Default::default(),
+            has_files: None,
+        };
         run(&mut tx, Action::Ensure).unwrap();
         run(&mut tx, Action::Append { mailbox: INBOX, messages: vec![message; 9], quota: None }).unwrap();
         store.apply(tx).unwrap();

@@ -182,7 +182,7 @@ mod tests {
             let flags = Flags::default();
             let blob = BlobHash([9; 32]);
             let links = vec![1_u64].into();
-            let message = NewMessage { flags, internal_date_ms: None, size: 1, blob, links };
+            let message = NewMessage { flags, internal_date_ms: None, size: 1, blob, links, has_files: None };
             Edit::CreateEmail { message, mailboxes: vec![MailboxId(mailbox)] }
         };
         // There is no mailbox 99 and no email 99.

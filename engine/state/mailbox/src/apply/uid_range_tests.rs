@@ -69,7 +69,7 @@ fn all() -> UidSet {
 fn message() -> NewMessage {
     let blob = BlobHash([9; 32]);
     let flags = Flags::default();
-    NewMessage { flags, internal_date_ms: None, size: 1, blob, links: Default::default() }
+    NewMessage { flags, internal_date_ms: None, size: 1, blob, links: Default::default(), has_files: None }
 }
 
 fn append(mailbox: MailboxId, count: usize) -> Action {

@@ -131,6 +131,7 @@ impl AccountCheck {
             Kind::Document => self.documents.add(parsed.tail, value)?,
             Kind::Mirror => self.mirrored.extend(crate::mirror::check_row(parsed.tail, value)?),
             Kind::Senders => crate::senders::check_row(parsed.tail, value)?,
+            Kind::Extraction => drop(crate::codec::decode::<estafette_types::EmailId>(value)?),
             Kind::Duplicates => drop(crate::duplicates::decode(value)?),
             Kind::Purging => drop(self.purging.insert(MailboxId(parsed.number()?))),
             _ => return None,

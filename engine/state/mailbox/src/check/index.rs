@@ -78,6 +78,8 @@ impl IndexCheck {
         }
         let number = parsed.long()?;
         match parsed.kind {
+            Kind::PendingFiles => value.is_empty().then_some(()),
+            Kind::FileTexts => crate::extracted::decode_texts(value).map(drop),
             Kind::ColdState => crate::codec::decode::<cold::State>(value).map(drop),
             Kind::ColdSummary => Summary::decode(value).map(|_| self.cold.found(number, 1)),
             Kind::Copies => Page::decode(value)?

@@ -46,7 +46,7 @@ impl IndexTransfer {
         let sent = last(sides.to)?;
         let end = last(sides.from)?;
         let stage = match sent {
-            0 => Stage::Compare(tail(sides.from, Kind::ColdState, 0)),
+            0 => Stage::Compare(tail(sides.from, Kind::PendingFiles, 0)),
             _ => Stage::Log { is_compared: false },
         };
         Ok(IndexTransfer { sides, stage, sent, end: end.max(sent), queue: VecDeque::new() })
@@ -103,7 +103,7 @@ impl IndexTransfer {
                 return Ok(Some(Stage::Trim(tail(from, Kind::Log, 0))));
             };
             if !is_compared && (row.after != self.sent || row.changes.contains(&Change::Cold)) {
-                return Ok(Some(Stage::Compare(tail(from, Kind::ColdState, 0))));
+                return Ok(Some(Stage::Compare(tail(from, Kind::PendingFiles, 0))));
             }
             self.sent = row.last;
             if !is_compared {
@@ -141,8 +141,14 @@ fn named(change: &Change) -> Vec<(Kind, u64)> {
     let pages = |email: &EmailId, thread: &ThreadId| {
         vec![copies(email.0), (Kind::Thread, thread.0 / ThreadRow::WIDTH)]
     };
+    let files = |email: &EmailId| [(Kind::PendingFiles, email.0), (Kind::FileTexts, email.0)];
     let content = |email: &EmailId, links: &ThreadLinks| -> Vec<(Kind, u64)> {
-        links.iter().map(|link| (Kind::Link, link)).chain([(Kind::Email, email.0)]).collect()
+        links
+            .iter()
+            .map(|link| (Kind::Link, link))
+            .chain([(Kind::Email, email.0)])
+            .chain(files(email))
+            .collect()
     };
     match change {
         // The first email of the thread may have been alone until then.
@@ -150,6 +156,7 @@ fn named(change: &Change) -> Vec<(Kind, u64)> {
             [pages(email, thread), content(email, links), vec![copies(thread.0)]].concat()
         }
         Change::Erased { email, links } => content(email, links),
+        Change::Extracted { email, .. } => files(email).into(),
         Change::Dropped { email, thread }
         | Change::Added { email, thread, .. }
         | Change::Flagged { email, thread, .. }

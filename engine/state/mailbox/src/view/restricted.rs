@@ -74,6 +74,11 @@ impl AccountView {
                 | Change::Removed { mailbox, uid, email, thread, old_flags, .. } => {
                     ((thread, email), (mailbox, uid), !old_flags.has(SystemFlags::DELETED))
                 }
+                // No copy has changed, so the email counts as updated if it is visible.
+                Change::Extracted { email, thread } if self.visible(email)?.is_some() => {
+                    touched.entry((thread, email)).or_default();
+                    continue;
+                }
                 _ => continue,
             };
             if self.reads(copy.0) {

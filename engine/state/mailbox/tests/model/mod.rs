@@ -78,6 +78,7 @@ fn message() -> impl Strategy<Value = NewMessage> {
             size,
             blob: BlobHash([blob; 32]),
             links: Vec::from_iter((size % 4).checked_sub(1)).into(),
+            has_files: None,
         },
     )
 }

@@ -156,6 +156,7 @@ impl Account {
             | Action::Adopt { .. }
             | Action::Revive
             | Action::Cold(_)
+            | Action::Extraction(_)
             | Action::Clear { .. } => Err(Refusal::NoShardMove),
         }
     }

@@ -22,6 +22,7 @@ fn append(links: impl IntoIterator<Item = Option<u64>>) -> Action {
         size: 100,
         blob: BlobHash([0; 32]),
         links: Vec::from_iter(link).into(),
+        has_files: None,
     };
     Action::Append { mailbox: INBOX, messages: links.into_iter().map(message).collect(), quota: None }
 }

@@ -57,15 +57,15 @@ fn a_single_word_is_proven_in_its_own_field() {
     let not = |search| Search::Not(Box::new(search));
     let cases: [(Search, &[u64]); 11] = [
         (body("UICK"), &[1]),
-        (body("quick brown"), &[]),
+        (body("quick brown"), &[1]),
         (body("eacute"), &[2]),
-        (body("crème"), &[]),
+        (body("crème"), &[2]),
         (body("übersicht"), &[]),
         (Search::Text("übersicht".to_owned()), &[4]),
         (Search::Address("To", "ann".to_owned()), &[1]),
         (Search::Address("From", "zoe".to_owned()), &[]),
         (Search::Header("References", "html".to_owned()), &[]),
-        (not(body("fox brown")), &[2, 3, 4]),
+        (not(body("fox brown")), &[1, 2, 3, 4]),
         (Search::And(vec![body("fox"), body("--")]), &[]),
     ];
     for (search, expected) in cases {
@@ -156,7 +156,7 @@ fn jmap_searches_ignore_markup_and_have_snippets() {
     let not_cafe = EmailFilter::Not(Box::new(text(TextField::Body, "café au lait")));
     let search = prepare(&EmailFilter::And(vec![text(TextField::Text, "crème htm"), not_cafe])).unwrap();
     assert_eq!(search.candidates(10), Some(vec![EmailId(2)]));
-    let Snippet { subject, preview } = search.snippet(&all[1]).unwrap();
+    let Snippet { subject, preview, .. } = search.snippet(&all[1]).unwrap();
     assert_eq!(subject.unwrap(), "<mark>htm</mark>l");
     assert_eq!(preview.unwrap(), "café <mark>crème</mark> &lt;3");
     assert_eq!(search.snippet(&all[0]).unwrap(), Snippet::default());
@@ -167,8 +167,8 @@ fn jmap_searches_ignore_markup_and_have_snippets() {
 fn a_search_can_be_stopped_between_the_conditions_on_one_email() {
     let fixture = samples();
     let view = fixture.view();
-    // The email has the words of this phrase, so the index cannot decide.
-    let absent = EmailFilter::Not(Box::new(body("'fox brown'").for_jmap()));
+    // The email has the words of this text, so the index cannot decide.
+    let absent = EmailFilter::Not(Box::new(body("fox-brown").for_jmap()));
     let filter = EmailFilter::And(vec![absent; 10]);
     let search = EmailSearch::new(fixture.source(), &mut Reader::open(&view), &filter).unwrap();
     let reads = std::cell::Cell::new(0);
@@ -188,8 +188,8 @@ fn new_mail_is_a_candidate_until_it_is_indexed_and_segments_merge() {
     fixture.settle(Limits { batch_emails: 27, ..SMALL }, NOW_MS);
     fixture.add(&numbered(28..=28));
     assert_eq!(fixture.segments(), [12, 12, 3]);
-    // The manifest, the segments with three fields each, and a page of outlines.
-    assert_eq!(fixture.index_rows().len(), 1 + 3 * 11 + 1);
+    // The manifest, the segments with three fields and the pairs each, and a page of outlines.
+    assert_eq!(fixture.index_rows().len(), 1 + 3 * 12 + 1);
     assert_eq!(fixture.candidates(&body("word17x")), [17, 28]);
     let status = Reader::open(&fixture.view()).status();
     assert_eq!((status.indexed, status.unindexed, status.stale), (27, 1, 0));
@@ -304,8 +304,8 @@ fn damage_to_any_row_is_bypassed_and_repaired() {
         fixture.settle(SMALL, NOW_MS);
         assert_eq!(fixture.candidates(&search), [2]);
     }
-    // The postings of the two fields without the word were not read.
-    assert_eq!(noticed, 12 - 2);
+    // The pairs, and the postings of the two fields without the word, were not read.
+    assert_eq!(noticed, 13 - 3);
 }
 
 #[test]
@@ -344,17 +344,17 @@ fn an_index_that_is_ahead_of_the_rows_is_ignored() {
 }
 
 #[test]
-fn encoded_data_in_a_text_is_scanned_instead_of_indexed() {
+fn quoted_encoded_data_is_scanned_instead_of_indexed() {
     let fixture = Fixture::new();
-    let data: String = (0..5000).map(|number| format!("{number:060}+")).collect();
+    let data: String = (0..5000).map(|number| format!("> {number:060}\r\n")).collect();
     let chinese: String = (0..1000).map(|number| format!("{}{number} ", "東".repeat(20))).collect();
     fixture.add(&[
-        format!("Content-Type: text/html\r\n\r\nbefore <img src='data:{data}'> after"),
+        format!("Content-Type: text/html\r\n\r\nbefore <img alt='{data}'> after"),
         format!("Content-Type: text/plain; charset=utf-8\r\n\r\n{chinese}"),
     ]);
     fixture.settle(SMALL, NOW_MS);
     let view = fixture.view();
-    assert!(Reader::open(&view).status().bytes < 100_000);
+    assert!(Reader::open(&view).status().bytes < 150_000);
     assert_eq!([fixture.candidates(&body("absent")), fixture.proven(&body("before"))], [vec![1], vec![1]]);
     for word in ["after", "04999", "absent"] {
         fixture.compare(&[body(word), Search::Not(Box::new(body(word))), Search::Text(word.to_owned())]);
@@ -364,15 +364,15 @@ fn encoded_data_in_a_text_is_scanned_instead_of_indexed() {
 #[test]
 fn unreadable_and_huge_emails_are_always_candidates() {
     let fixture = Fixture::new();
-    let words: String = (0..50_000).map(|number| format!("w{number} ")).collect();
+    let words: String = (0..90_000).map(|number| format!("w{number} ")).collect();
     fixture.add(&[format!("Subject: log\r\n\r\n{words}")]);
     fixture.add_rows(&numbered(2..=2), NOW_MS);
     fixture.add(&numbered(3..=12));
     fixture.settle(SMALL, NOW_MS);
     let subject = Search::Header("Subject", "absent".to_owned());
     assert_eq!(fixture.segments(), [12]);
-    assert_eq!((fixture.candidates(&body("w49999")), fixture.candidates(&subject)), (vec![1, 2], vec![2]));
-    assert_eq!([fixture.proven(&body("w49999")), fixture.proven(&body("w17"))], [vec![], vec![1]]);
+    assert_eq!((fixture.candidates(&body("w89999")), fixture.candidates(&subject)), (vec![1, 2], vec![2]));
+    assert_eq!([fixture.proven(&body("w89999")), fixture.proven(&body("w17"))], [vec![], vec![1]]);
     fixture.review(Review::Routine);
     assert!(!fixture.step(SMALL, NOW_MS));
     // The blob arrives from another node.

@@ -1,6 +1,8 @@
 //! Tests over a real store. The reference is always a scan of all emails.
 
 mod examples;
+mod folding;
+mod late;
 mod outlines;
 mod parcels;
 mod property;
@@ -281,7 +283,7 @@ impl Fixture {
                 assert_eq!(listed.contains(id), candidates.contains(*id));
                 let verdict = candidates.verdict(*id);
                 if verdict != Verdict::Possible {
-                    let is_match = search.matches(&mut Content::new(self.source(), *blob));
+                    let is_match = search.matches(&mut Content::of_email(self.source(), *id, *blob));
                     assert_eq!(is_match, verdict == Verdict::Proven, "{id}: {search:?}");
                     ruled_out += usize::from(!is_match);
                 }

@@ -9,10 +9,10 @@ use proptest::sample::{Index, select};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 /// Pieces that fold in unusual ways, join into longer words, or change under parsing.
-const PIECES: [&str; 36] = [
-    "a", "ab", "Ba", "c", "7", " ", " ", "  ", "\t", "\r\n ", ".", "-", "@", "<", ">", "\"", "\\", "(c)",
+const PIECES: [&str; 42] = [
+    "a", "abc", "Ba", "c", "7", " ", " ", "  ", "\t", "\r\n ", ".", "-", "@", "<", ">", "\"", "\\", "(c)",
     ":", "é", "E\u{301}", "\u{301}", "\u{323}", "ß", "SS", "İ", "\u{307}", "ς", "ﬁ", "東", "京", "。",
-    "\u{a0}", "½", "<b>", "&amp;",
+    "\u{a0}", "½", "<b>", "&amp;", "e", "œ", "’", "\u{ad}", "&eacute;", "\u{11ab}",
 ];
 
 fn text(pieces: std::ops::Range<usize>) -> impl Strategy<Value = String> {
@@ -183,6 +183,12 @@ fn the_index_proves_only_what_a_scan_finds() {
     let result = proptest::test_runner::TestRunner::new(config).run(&input, |(messages, mut searches)| {
         for word in PIECES.into_iter().chain(["b", "amp", "aa"]).map(str::to_owned) {
             searches.extend([body(&word), Search::Address("From", word.clone()), Search::Text(word)]);
+        }
+        // Pieces of the messages, which hold phrases.
+        for (number, message) in messages.iter().enumerate() {
+            let text: Vec<char> = message.rsplit("\r\n\r\n").next().unwrap().chars().collect();
+            let excerpts = text.windows(3 + number % 6).take(6).map(String::from_iter);
+            searches.extend(excerpts.flat_map(|text| [body(&format!("\"{text}\"")), body(&text)]));
         }
         let fixture = Fixture::new();
         fixture.add(&messages);

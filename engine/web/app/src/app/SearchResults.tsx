@@ -1,7 +1,7 @@
 // The results of the top bar's search: the screens, and what the API finds for those who manage.
 
 import { api, call, type Schemas } from '@/api';
-import { errorText, translateOr, useT, type Translate } from '@/i18n';
+import { fold, errorText, translateOr, useT, type Translate } from '@/i18n';
 import { Suggestions, useTyped, type Suggestion } from '@/ui/Suggestions';
 import { AtSign, Building2, Globe, UserRound } from 'lucide-react';
 import type { RefObject } from 'react';
@@ -20,8 +20,6 @@ export interface ResultsProps {
   text: string;
   onDone: () => void;
 }
-
-const fold = (text: string) => text.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase();
 
 /**
  * The screens whose names have all the words, and then those whose message `search-words-TITLE` has.

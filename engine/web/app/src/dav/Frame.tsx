@@ -136,13 +136,17 @@ export function CollectionMenu(props: {
   const [isSharing, setSharing] = useState(false);
   const { kind, collection } = props;
   const [name, isOwn] = [nameOf(collection), Dav.isOwn(collection)];
+  const effects = [
+    t('dav-delete-body'),
+    ...(kind === 'calendar' ? [t('dav-delete-meetings')] : []),
+  ];
   const ownQuestion = collection.subscription
     ? {
         title: t('dav-unsubscribe-title', { name }),
         body: t('dav-unsubscribe-body'),
         action: t('dav-unsubscribe'),
       }
-    : { title: t('dav-delete-title', { name }), body: t('dav-delete-body'), action: t('delete') };
+    : { title: t('dav-delete-title', { name }), body: effects.join(' '), action: t('delete') };
   // Deleting a shared collection only declines it.
   const question = collection.owner
     ? {
@@ -153,7 +157,8 @@ export function CollectionMenu(props: {
     : ownQuestion;
   const remove = async () => {
     if (!(await confirm({ ...question, danger: true }))) return;
-    await Dav.changing(() => Dav.request('DELETE', collection.href));
+    const options = { silenceMaxMs: Dav.LONG_MAX_MS };
+    await Dav.changing(() => Dav.request('DELETE', collection.href, {}, undefined, options));
     toast(t(collection.owner ? 'saved' : 'deleted'));
   };
   const items = [

@@ -34,14 +34,14 @@ const CODES: Record<string, string> = {
   413: 'too-large',
 };
 const CALENDAR_TYPE = 'text/calendar; charset=utf-8';
-/** The server fetches an outside calendar before it confirms the subscription. */
-const SUBSCRIBE_MAX_MS = 120_000;
+/** The server fetches a calendar before it subscribes, and cancels meetings before it deletes one. */
+export const LONG_MAX_MS = 120_000;
 
 type Kind = 'addressbooks' | 'calendars';
 
 export interface Collection {
   href: string;
-  /** The last segment of the path. `default`, `collected` and `directory` are the server's. */
+  /** The last segment of the path. `isBuiltIn` knows those of the server. */
   id: string;
   name: string;
   /** `#rrggbb`, or empty. */
@@ -69,8 +69,13 @@ interface Subscription {
   error: string;
 }
 
-/** Whether a collection has the user's own data: it is neither shared with them nor subscribed. */
-export const isOwn = ({ owner, subscription }: Collection) => !owner && !subscription;
+/** The `id` of the calendar that the server derives from the user's contacts. */
+export const BIRTHDAYS = 'contact-birthdays';
+export const isBirthdays = ({ id, mayAdd }: Collection) => id === BIRTHDAYS && !mayAdd;
+
+/** Whether a collection has the user's own data: it is not shared with them, subscribed or derived. */
+export const isOwn = (collection: Collection) =>
+  !collection.owner && !collection.subscription && !isBirthdays(collection);
 
 /** The collections in which an object can be: its `home`, and those into which it may be put. */
 export function placesFor(collections: Collection[], home?: Collection) {
@@ -260,7 +265,11 @@ export async function listCollections(kind: Kind, options?: Options): Promise<Co
     .filter((each) => elements(each, kind === 'calendars' ? 'calendar' : 'addressbook')[0])
     .map(toCollection);
   const rank = ({ id, owner, subscription }: Collection) =>
-    owner ? 4 : subscription ? 5 : ({ default: 0, collected: 2, directory: 3 }[id] ?? 1);
+    owner
+      ? 4
+      : subscription
+        ? 5
+        : ({ default: 0, collected: 2, directory: 3, [BIRTHDAYS]: 3 }[id] ?? 1);
   return found.sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name));
 }
 
@@ -308,7 +317,7 @@ export async function subscribe(url: string, looks: Looks) {
   const [path, body] = [`${home('calendars')}${randomUuid()}/`, setting(looks, source)];
   try {
     await request('MKCALENDAR', path, {}, xml('C:mkcalendar', body), {
-      silenceMaxMs: SUBSCRIBE_MAX_MS,
+      silenceMaxMs: LONG_MAX_MS,
     });
   } catch (error) {
     if (!(error instanceof ApiError && error.status === 502)) throw error;
@@ -335,6 +344,32 @@ export async function post(text: string, options?: Options) {
     status: content(each, 'request-status').trim(),
     text: content(each, 'calendar-data'),
   }));
+}
+
+/** How a mailed scheduling message relates to the user's calendars (`docs/guides/scheduling.md`). */
+export type Standing =
+  | ('new' | 'current' | 'update' | 'outdated' | 'own' | 'mismatch' | 'cancel' | 'cancelled')
+  | ('reply' | 'replied' | 'counter' | 'agreed' | 'other');
+
+/**
+ * Asks for the standing of a message from the address `from`, for the address in whose name it speaks,
+ * and for the path of the user's object. With `into`, the server first applies it, for a member of
+ * `group` if that is given.
+ */
+export async function postOpened(text: string, from: string, into?: string, group?: string) {
+  const headers = {
+    'Content-Type': CALENDAR_TYPE,
+    Originator: `mailto:${encodeURIComponent(from)}`,
+    ...(group && { Recipient: `mailto:${encodeURIComponent(group)}` }),
+  };
+  const href = into ?? `${home('calendars')}inbox/`;
+  const response = await request('POST', href, headers, text, { isChange: Boolean(into) });
+  const answer = await documentOf(response, 'assessment');
+  return {
+    standing: content(answer, 'standing') as Standing,
+    author: content(answer, 'author'),
+    href: content(answer, 'href'),
+  };
 }
 
 const storedAs = (href: string, { headers }: Response, text: string): Stored => ({
@@ -381,8 +416,7 @@ export const update = (before: Stored, text?: string) => ({ href: before.href, b
 export async function write({ href, before, text }: Change, silent = false): Promise<Change> {
   const headers: Record<string, string> = silent ? { 'Schedule-Reply': 'F' } : {};
   if (!before) headers['If-None-Match'] = '*';
-  // A silent change may record the answers of others, which the server's merge would undo.
-  else if (before.scheduleTag && !silent) headers['If-Schedule-Tag-Match'] = before.scheduleTag;
+  else if (before.scheduleTag) headers['If-Schedule-Tag-Match'] = before.scheduleTag;
   else headers['If-Match'] = before.etag;
   if (text === undefined) {
     await request('DELETE', href, headers);

@@ -1,11 +1,13 @@
 dav-side = Show or hide the side column
 dav-name-book = Contacts
 dav-name-calendar = Calendar
+dav-name-birthdays = Birthdays
 dav-name-collected = Collected recipients
 dav-name-directory = Directory
 dav-more = and { $count } more
 dav-delete-title = Delete { $name }?
 dav-delete-body = Everything in it is deleted too, on all your devices. This cannot be undone.
+dav-delete-meetings = Your coming meetings in it are cancelled, and invitations are declined. The participants are told by mail.
 dav-share = Share…
 dav-shared = Shared with you
 dav-read-only = Read-only

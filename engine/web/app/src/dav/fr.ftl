@@ -1,11 +1,13 @@
 dav-side = Afficher ou masquer la colonne latérale
 dav-name-book = Contacts
 dav-name-calendar = Agenda
+dav-name-birthdays = Anniversaires
 dav-name-collected = Destinataires collectés
 dav-name-directory = Annuaire
 dav-more = et { $count } de plus
 dav-delete-title = Supprimer { $name } ?
 dav-delete-body = Tout son contenu sera aussi supprimé, sur tous vos appareils. Cette action est irréversible.
+dav-delete-meetings = Vos réunions à venir y sont annulées, et les invitations refusées. Les participants en sont informés par e-mail.
 dav-share = Partager…
 dav-shared = Partagés avec vous
 dav-read-only = Lecture seule

@@ -1,16 +1,20 @@
 import { translate } from '@/i18n';
-import { sharerOf, type Collection } from './client';
+import { isBirthdays, sharerOf, type Collection } from './client';
 
 /** The names that the server gives its collections, in English. */
 const SERVER_NAMES: Record<string, string> = {
   Contacts: 'book',
   Calendar: 'calendar',
+  Birthdays: 'birthdays',
   'Collected recipients': 'collected',
 };
 
 /** Whether every account has the collection. */
-export const isBuiltIn = ({ id }: Collection) =>
-  ['default', 'collected', 'directory'].includes(id.slice(sharerOf(id).length));
+export const isBuiltIn = (collection: Collection) =>
+  isBirthdays(collection) ||
+  ['default', 'collected', 'directory'].includes(
+    collection.id.slice(sharerOf(collection.id).length),
+  );
 
 export function nameOf(collection: Collection) {
   const key = collection.id === 'directory' ? 'directory' : SERVER_NAMES[collection.name];

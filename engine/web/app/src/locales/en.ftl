@@ -68,6 +68,7 @@ conceal = Hide what was typed
 unit = Unit
 remove-entry = Remove { $name }
 suggestions = Suggestions
+invalid-address = Invalid address
 file-choose = Choose a file
 file-drop = or drop it here
 selection = Selection

@@ -68,6 +68,7 @@ conceal = Masquer la saisie
 unit = Unité
 remove-entry = Retirer { $name }
 suggestions = Suggestions
+invalid-address = Adresse incorrecte
 file-choose = Choisir un fichier
 file-drop = ou le déposer ici
 selection = Sélection

@@ -2,7 +2,7 @@
 
 import type { ListPage } from '@/api';
 import { useSearchParams } from '@/app/url';
-import { useFormat, useT } from '@/i18n';
+import { fold, useFormat, useT } from '@/i18n';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { ChevronLeft, ChevronRight, ListFilter, SearchX, type LucideIcon } from 'lucide-react';
 import { useRef, useState, type ReactNode } from 'react';
@@ -66,9 +66,9 @@ export function pageOf<R>(
   query: ListQuery,
   name?: (row: R) => string,
 ): ListPage<R> {
-  const wanted = query.search?.toLowerCase() ?? '';
+  const wanted = fold(query.search ?? '');
   const texts = (row: R) => [name?.(row), ...columns.map((column) => column.value?.(row))];
-  const found = rows.filter((row) => texts(row).join('\n').toLowerCase().includes(wanted));
+  const found = rows.filter((row) => fold(texts(row).join('\n')).includes(wanted));
   const value = columns.find((column) => column.id === query.sort)?.value;
   const collator = new Intl.Collator(undefined, { numeric: true });
   if (value) {

@@ -6,7 +6,8 @@
 import { useT } from '@/i18n';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import type { LucideIcon } from 'lucide-react';
-import { useEffect, useId, useLayoutEffect, useRef, useState, type RefObject } from 'react';
+import { useEffect, useId, useLayoutEffect, useRef, useState } from 'react';
+import type { ReactNode, RefObject } from 'react';
 
 const TYPING_PAUSE_MS = 120;
 /** The least distance between the list and the edges of the window. */
@@ -17,6 +18,8 @@ export interface Suggestion {
   label: string;
   note?: string;
   icon?: LucideIcon;
+  /** Stands before the label, as an icon does. */
+  mark?: ReactNode;
 }
 
 /** Loads the matches of a text once typing pauses. Until `isFresh`, they are those of an earlier text. */
@@ -57,6 +60,8 @@ export function Suggestions(props: {
   items: Suggestion[];
   /** Whether Enter takes the first item unless the user has chosen another. */
   isFirstChosen: boolean;
+  /** Tab takes the chosen item too. The focus then stays in the input, or moves on. */
+  onTab?: 'stay' | 'leave';
   /** A line below the items. */
   status?: string | false;
   onPick: (value: string) => void;
@@ -72,11 +77,13 @@ export function Suggestions(props: {
     if (!input || !list) return;
     const follow = () => place(list, input.parentElement ?? input);
     const press = (event: KeyboardEvent) => {
-      if (event.isComposing) return;
+      if (event.isComposing || event.ctrlKey || event.metaKey) return;
+      const isTab = event.key === 'Tab' && !event.shiftKey && props.onTab !== undefined;
+      if (isTab && active >= 0 && props.onTab === 'leave') return onPick(items[active].value);
       const next = { ArrowDown: active + 1, ArrowUp: Math.max(active, 0) - 1 }[event.key];
       const item = next === undefined ? undefined : items.at(next % items.length);
       if (item) setChoice({ typed, value: item.value });
-      else if (event.key === 'Enter' && active >= 0) onPick(items[active].value);
+      else if ((event.key === 'Enter' || isTab) && active >= 0) onPick(items[active].value);
       else if (event.key === 'Escape') props.onClose();
       else return;
       event.preventDefault();
@@ -109,7 +116,7 @@ export function Suggestions(props: {
     <div ref={frame} className="popover offers" onMouseDown={(event) => event.preventDefault()}>
       {items.length > 0 && (
         <div id={id} className="menu" role="listbox" aria-label={t('suggestions')}>
-          {items.map(({ value, label, note, icon: Icon }, index) => (
+          {items.map(({ value, label, note, icon: Icon, mark }, index) => (
             <div
               key={value}
               id={`${id}-${index}`}
@@ -118,7 +125,7 @@ export function Suggestions(props: {
               aria-selected={index === active}
               onClick={() => onPick(value)}
             >
-              {Icon && <Icon aria-hidden />}
+              {Icon ? <Icon aria-hidden /> : mark}
               <span>
                 {label} {note && <small className="muted">{note}</small>}
               </span>

@@ -2,11 +2,9 @@
 
 import { api, call, useGet } from '@/api';
 import { useParams } from '@/app/url';
-import { useT } from '@/i18n';
-import { X } from 'lucide-react';
 import { useRef, useState, type ReactNode } from 'react';
-import { IconButton } from './Button';
 import { entriesIn, splitTyped } from './entries';
+import { COMBOBOX, EntriesInput, LITERAL, type Completion, type Syntax } from './EntriesInput';
 import { Field, type FieldProps } from './fields';
 import { Suggestions, useTyped } from './Suggestions';
 
@@ -23,8 +21,6 @@ interface AddressOptions {
   except?: string[];
 }
 
-const LITERAL = { autoCapitalize: 'none', autoComplete: 'off', spellCheck: false } as const;
-
 /** The domain of the screen, which is undefined until that of its account is known. */
 function useScreenDomain(enabled: boolean) {
   const { domain, account } = useParams();
@@ -36,68 +32,78 @@ function useScreenDomain(enabled: boolean) {
   return domain ?? data?.domain ?? undefined;
 }
 
-/**
- * Returns the attributes of the input, the list to render beside it, and the address that the text
- * stands for if it is a whole local part.
- */
-function useCompletion(text: string, options: AddressOptions, onPick: (address: string) => void) {
+/** Completes a text. `whole` is the address that it stands for if it is a whole local part. */
+function useDirectory(text: string, options: AddressOptions) {
   const { offer, anyCustomer, except = [] } = options;
-  const ref = useRef<HTMLInputElement>(null);
-  const [isOpen, setOpen] = useState(false);
   const isOn = offer !== 'none' && !options.readOnly;
-  const home = useScreenDomain(isOn && isOpen);
+  const typed = isOn ? text.trim().toLowerCase() : '';
+  const home = useScreenDomain(typed !== '');
   const query = { domain: anyCustomer ? undefined : home, accounts_only: offer === 'accounts' };
-  const typed = isOn && isOpen ? text.trim().toLowerCase() : '';
   const { data, isFresh } = useTyped(['addresses', query], typed, (search) =>
     call(api.GET('/address-suggestions', { params: { query: { ...query, search } } })),
   );
   const found = data?.items ?? [];
   const find = (wanted: string) => found.find(({ address }) => address.toLowerCase() === wanted);
-  const items = found
+  const offers = (find(typed) ? [] : found)
     .filter(({ address }) => !except.includes(address))
-    .map(({ address, name }) => ({ value: address, label: address, note: name }));
-  const list = items.length > 0 && !find(typed) && (
-    <Suggestions
-      {...{ typed, items }}
-      input={ref}
-      // Whoever types a domain may mean an address elsewhere that merely resembles one here.
-      isFirstChosen={isFresh && !options.asTyped && !/@./.test(typed)}
-      onClose={() => setOpen(false)}
-      onPick={(address) => (setOpen(false), onPick(address))}
-    />
-  );
-  const combobox = {
-    role: 'combobox',
-    'aria-expanded': false,
-    'aria-autocomplete': 'list',
-  } as const;
-  const input = { ...LITERAL, ...(isOn && combobox), ref };
-  return { input, list, setOpen, whole: find(`${typed}@${home}`)?.address };
+    .map(({ address, name }) => ({
+      value: address,
+      label: address,
+      note: name,
+      entries: [address],
+    }));
+  // Whoever types a domain may mean an address elsewhere that merely resembles one here.
+  const isFirstChosen = isFresh && !options.asTyped && !/@./.test(typed);
+  return {
+    completion: isOn ? { offers, isFirstChosen } : undefined,
+    whole: find(`${typed}@${home}`)?.address,
+  };
 }
 
-/** One address. The text stays free, because it may also be a username or an address elsewhere. */
-export function AddressField(props: FieldProps<string> & AddressOptions) {
+/**
+ * One address. The text stays free, because it may also be a username or an address elsewhere.
+ * `completion` takes the place of the accounts and aliases.
+ */
+export function AddressField(
+  props: FieldProps<string> & AddressOptions & { completion?: Completion<string> },
+) {
   const { value, onChange, placeholder, readOnly } = props;
-  const { input, list, setOpen, whole } = useCompletion(value, props, onChange);
+  const ref = useRef<HTMLInputElement>(null);
+  const [isOpen, setOpen] = useState(false);
+  const directory = useDirectory(isOpen && !props.completion ? value : '', props);
+  const completion = props.completion ?? directory.completion;
   const type = (text: string) => {
     const pasted = text.includes('>') ? entriesIn(text) : [];
     setOpen(true);
     onChange(pasted.length === 1 ? pasted[0] : text);
+  };
+  const pick = (picked: string) => {
+    setOpen(false);
+    onChange(completion?.offers.find((offer) => offer.value === picked)?.entries[0] ?? value);
   };
   return (
     <Field {...props}>
       {(control) => (
         <div className="input">
           <input
-            {...{ ...control, ...input, value, placeholder, readOnly }}
+            {...{ ...control, ...LITERAL, ...(completion && COMBOBOX) }}
+            {...{ ref, value, placeholder, readOnly }}
             inputMode="email"
             onChange={(event) => type(event.target.value)}
             onBlur={() => {
               setOpen(false);
-              if (whole && !props.asTyped) onChange(whole);
+              if (directory.whole && !props.asTyped) onChange(directory.whole);
             }}
           />
-          {list}
+          {isOpen && completion && completion.offers.length > 0 && (
+            <Suggestions
+              {...{ input: ref, typed: value, isFirstChosen: completion.isFirstChosen }}
+              items={completion.offers}
+              onTab="leave"
+              onClose={() => setOpen(false)}
+              onPick={pick}
+            />
+          )}
         </div>
       )}
     </Field>
@@ -110,56 +116,38 @@ export function ListField(
     AddressOptions & { show?: (entry: string, index: number) => ReactNode },
 ) {
   const { value, onChange, placeholder, readOnly } = props;
-  const t = useT();
   const [draft, setDraft] = useState('');
   // The draft is part of the value, so that it is submitted even if the user does not end it.
-  const drafted = draft !== '' && value.at(-1) === draft;
-  const entries = drafted ? value.slice(0, -1) : value;
-  const change = (added: string[], rest = '') => {
-    setDraft(rest);
-    onChange([...new Set([...entries, ...added]), ...(rest ? [rest] : [])]);
-  };
-  const { input, list, setOpen, whole } = useCompletion(
-    drafted ? draft : '',
-    { ...props, except: [...entries, ...(props.except ?? [])] },
-    (address) => change([address]),
-  );
-  const end = () => drafted && change(whole ? [whole] : entriesIn(draft));
-  const type = (text: string) => {
-    setOpen(true);
-    if (whole && /^[,;]$/.test(text.slice(draft.length)) && text.startsWith(draft)) end();
-    else change(...splitTyped(text, props.offer !== 'none'));
+  const typed = value.at(-1) === draft ? draft : '';
+  const entries = typed ? value.slice(0, -1) : value;
+  const { completion, whole } = useDirectory(typed, props);
+  const syntax: Syntax<string> = {
+    read: (text) => (whole ? [whole] : entriesIn(text)),
+    split: (text) =>
+      whole && [`${typed},`, `${typed};`].includes(text)
+        ? [[whole], '']
+        : splitTyped(text, props.offer !== 'none'),
+    write: (entry) => entry,
+    addressOf: (entry) => entry,
   };
   return (
     <Field {...props} required={props.required && value.length === 0}>
       {(control) => (
-        <div className="input chips">
-          {entries.map((entry, index) => (
-            <span className="chip" key={entry}>
-              <span>{props.show?.(entry, index) ?? entry}</span>
-              {!props.disabled && !readOnly && (
-                <IconButton
-                  icon={X}
-                  label={t('remove-entry', { name: entry })}
-                  onPress={() => onChange(value.filter((other) => other !== entry))}
-                />
-              )}
-            </span>
-          ))}
-          <input
-            {...{ ...control, ...input, readOnly }}
-            value={drafted ? draft : ''}
-            placeholder={entries.length === 0 ? placeholder : undefined}
-            onChange={(event) => type(event.target.value)}
-            onBlur={() => (setOpen(false), end())}
-            onKeyDown={(event) => {
-              if (event.key !== 'Enter' || !drafted) return;
-              event.preventDefault();
-              end();
-            }}
-          />
-          {list}
-        </div>
+        <EntriesInput
+          {...{ typed, syntax, completion }}
+          value={entries}
+          className="input chips"
+          input={{
+            ...control,
+            readOnly,
+            placeholder: entries.length > 0 ? undefined : placeholder,
+          }}
+          show={(entry, index) => props.show?.(entry, index) ?? entry}
+          onChange={(list, rest) => {
+            setDraft(rest);
+            onChange(rest ? [...list, rest] : list);
+          }}
+        />
       )}
     </Field>
   );

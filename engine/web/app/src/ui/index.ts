@@ -7,6 +7,7 @@ export * from './DataTable';
 export * from './Dialog';
 export * from './display';
 export * from './download';
+export * from './EntriesInput';
 export * from './fields';
 export * from './filters';
 export * from './Form';

@@ -1,5 +1,6 @@
 //! The limits and output types of the framer.
 
+use crate::codec::command::APPEND_MESSAGES_MAX;
 use crate::codec::fault::{CommandError, Fault};
 use crate::codec::rope::Rope;
 use bytes::Bytes;
@@ -51,7 +52,8 @@ impl Limits {
             append,
             part_from: 1024 * 1024,
             non_sync: u64::MAX,
-            literals: 1000,
+            // The name of the mailbox can be a literal too.
+            literals: APPEND_MESSAGES_MAX + 1,
             discard: append.saturating_mul(2).saturating_add(1024 * 1024),
         }
     }

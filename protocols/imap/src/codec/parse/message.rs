@@ -4,7 +4,8 @@ use super::cursor::{Cursor, Parsed};
 use super::mailbox::{argument, mailbox};
 use crate::codec::chars;
 use crate::codec::command::{
-    Append, AppendMessage, AppendPart, AppendText, Fetch, Mailbox, Replace, Store, StoreAction,
+    APPEND_MESSAGES_MAX, Append, AppendMessage, AppendPart, AppendText, Fetch, Mailbox, Replace, Store,
+    StoreAction,
 };
 use crate::codec::date::DateTime;
 use crate::codec::fault::Fault;
@@ -23,8 +24,6 @@ const FIELDS_MAX: usize = 500;
 const FLAGS_MAX: usize = 200;
 /// How many modifiers a command may have.
 const MODIFIERS_MAX: usize = 10;
-/// How many messages one APPEND may have.
-const MESSAGES_MAX: usize = 100;
 /// How many parts one CATENATE may have.
 const CATENATE_PARTS_MAX: usize = 100;
 
@@ -314,8 +313,8 @@ pub(super) fn append(cursor: &mut Cursor<'_>) -> Parsed<Append> {
     let mailbox = mailbox(cursor)?;
     let mut messages = Vec::new();
     loop {
-        if messages.len() == MESSAGES_MAX {
-            return Err(Fault::TooMany("messages"));
+        if messages.len() == APPEND_MESSAGES_MAX {
+            return Err(Fault::MessageLimit);
         }
         messages.push(append_message(cursor)?);
         if !cursor.more() {

@@ -6,9 +6,6 @@ use crate::codec::command::Tag;
 use crate::codec::response::{Code, Condition};
 
 pub(super) fn start(core: &mut Core, tag: Tag) -> Next {
-    if !core.config.compress {
-        return Outcome::bad("COMPRESS is disabled").of(tag);
-    }
     if core.compression.is_some() {
         return Outcome::no(Some(Code::CompressionActive), "Compression is already active").of(tag);
     }

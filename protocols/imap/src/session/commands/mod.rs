@@ -93,6 +93,9 @@ pub(super) fn start(core: &mut Core, command: Command) -> Next {
     if let Some(text) = wrong {
         return Outcome::bad(text).of(tag);
     }
+    if let Some(name) = core.config.withdrawn.needed_by(&body) {
+        return capability::refuse(tag, name);
+    }
     if core.enabled.uid_only && uid_only::uses_sequence_numbers(&body) {
         return uid_only::refuse(tag);
     }

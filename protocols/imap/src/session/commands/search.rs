@@ -155,6 +155,12 @@ fn set_copies(key: &SearchKey) -> usize {
     }
 }
 
+/// Whether the folding leaves nothing of a search string. It must not match every message like the empty one,
+/// because a script may delete what it finds.
+fn is_invisible(text: &str) -> bool {
+    !text.is_empty() && Folded::new(text).as_str().is_empty()
+}
+
 /// Recursion is as deep as the parser lets keys nest.
 fn resolve(view: &View, now: i64, key: SearchKey) -> Criterion {
     let each = |keys: Vec<SearchKey>| keys.into_iter().map(|key| resolve(view, now, key)).collect::<Vec<_>>();
@@ -184,6 +190,14 @@ fn resolve(view: &View, now: i64, key: SearchKey) -> Criterion {
             SearchFlag::Seen => SystemFlags::SEEN,
         }),
         SearchKey::Keyword(keyword) => Criterion::Keyword(keyword),
+        SearchKey::Envelope(_, text)
+        | SearchKey::Header(_, text)
+        | SearchKey::Body(text)
+        | SearchKey::Text(text)
+            if is_invisible(&text) =>
+        {
+            Criterion::Never
+        }
         SearchKey::Envelope(field, text) => match field {
             EnvelopeField::Bcc => Criterion::Address(AddressField::Bcc, Folded::new(&text)),
             EnvelopeField::Cc => Criterion::Address(AddressField::Cc, Folded::new(&text)),

@@ -84,7 +84,12 @@ fn send(core: &mut Core, selected: &Selected, given: Mailbox) {
         (Code::HighestModSeq(modseq), "Highest modification sequence"),
         (Code::MailboxId(list::mailbox_id(selected.id, selected.share)), "Mailbox identifier"),
     ];
-    for (code, text) in &codes {
+    let is_offered = |code: &Code| match code {
+        Code::HighestModSeq(_) => !core.config.withdrawn.has("CONDSTORE"),
+        Code::MailboxId(_) => !core.config.withdrawn.has("OBJECTID"),
+        _ => true,
+    };
+    for (code, text) in codes.iter().filter(|(code, _)| is_offered(code)) {
         encoder.untagged(Condition::Ok, Some(code), text);
     }
     if rev2 {

@@ -8,7 +8,7 @@ use crate::codec::command::Tag;
 use crate::codec::response::{Code, Condition};
 
 pub(super) fn start(core: &Core, tag: Tag) -> Next {
-    if !core.can_unauthenticate() {
+    if core.proxied {
         return Outcome::bad("UNAUTHENTICATE is not available on this connection").of(tag);
     }
     Next::Request(Request::Unauthenticate, Pending::Unauthenticate(tag))

@@ -130,8 +130,14 @@ fn invalid_use_is_refused() {
     assert!(client.client.closed);
     assert!(Client::new(&world(&[])).run("a COMPRESS LZ4").starts_with("a BAD"));
     assert!(Client::connect(&world(&[]), Config::default()).run("a COMPRESS DEFLATE").starts_with("a BAD"));
-    let mut disabled =
-        Client::with(&world(&[]), Config { login_without_tls: true, compress: false, ..Config::default() });
+    let mut disabled = Client::with(
+        &world(&[]),
+        Config {
+            login_without_tls: true,
+            withdrawn: crate::session::Withdrawn::of(["COMPRESS=DEFLATE"]),
+            ..Config::default()
+        },
+    );
     assert!(!disabled.run("a CAPABILITY").contains("COMPRESS"));
     assert!(disabled.run("a COMPRESS DEFLATE").starts_with("a BAD"));
 }

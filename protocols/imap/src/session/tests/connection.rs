@@ -51,9 +51,15 @@ fn neither_end_of_a_proxied_session_offers_unauthenticate() {
         &mut out,
     );
     let Some(Action::Send(line)) = out.pop() else { panic!("no response") };
-    assert!(line.ends_with(b" APPENDLIMIT=1 COMPRESS=DEFLATE JMAPACCESS] Logged in\r\n"), "{line:?}");
+    assert!(
+        line.ends_with(b" APPENDLIMIT=1 SAVELIMIT=1000 COMPRESS=DEFLATE JMAPACCESS] Logged in\r\n"),
+        "{line:?}"
+    );
     let backend = Client::at(&world(&[]), Session::proxied(Arc::new(config()), 1, true, Default::default()));
-    let disabled = Client::with(&world(&[]), Config { unauthenticate: false, ..config() });
+    let disabled = Client::with(
+        &world(&[]),
+        Config { withdrawn: crate::session::Withdrawn::of(["UNAUTHENTICATE"]), ..config() },
+    );
     for mut client in [backend, disabled] {
         assert!(!client.run("a CAPABILITY").contains("UNAUTHENTICATE"));
         assert!(client.run("a UNAUTHENTICATE").starts_with("a BAD"));

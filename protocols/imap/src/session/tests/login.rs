@@ -182,7 +182,9 @@ fn the_small_commands() {
         "* NAMESPACE ((\"\" \"/\")) ((\"Other Users/\" \"/\")) NIL\r\na OK NAMESPACE completed\r\n"
     );
     assert!(
-        client.run("a CAPABILITY").contains(" APPENDLIMIT=1000000 COMPRESS=DEFLATE UNAUTHENTICATE\r\na OK")
+        client
+            .run("a CAPABILITY")
+            .contains(" APPENDLIMIT=1000000 SAVELIMIT=1000 COMPRESS=DEFLATE UNAUTHENTICATE\r\na OK")
     );
     assert!(client.run("a CHECK").starts_with("a BAD No mailbox selected"));
     assert!(client.run("a SETQUOTA \"\" (STORAGE 1)").starts_with("a NO [NOPERM]"));
@@ -205,7 +207,7 @@ fn a_proxied_session_starts_authenticated() {
     assert_eq!(client.timer, Some(Duration::from_secs(30 * 60)));
     let output = client.run("a CAPABILITY");
     assert!(
-        output.contains(" IDLE ") && output.contains(" APPENDLIMIT=1000 COMPRESS=DEFLATE\r\n"),
+        output.contains(" IDLE ") && output.contains(" APPENDLIMIT=1000 SAVELIMIT=1000 COMPRESS=DEFLATE\r\n"),
         "{output}"
     );
     assert!(!output.contains("STARTTLS") && !output.contains("AUTH="), "{output}");

@@ -78,7 +78,6 @@ async fn list(
     QueryParams(query): QueryParams<wire::AccountMigrationQuery>,
 ) -> Result<Json<wire::Page<wire::AccountMigration>>, ApiError> {
     let first = first_id(query.after.as_deref())?;
-    let search = query.search.to_lowercase();
     let is_wanted = |phase: MigrationPhase, row: Option<&AccountMigration>| {
         let has_problem =
             phase == MigrationPhase::Failed || row.is_some_and(|row| row.progress.error.is_some());
@@ -95,7 +94,7 @@ async fn list(
     let mut found = ids.into_iter().filter_map(|id| {
         let directory = api.directory();
         let account = directory.peek_account(id)?;
-        let is_shown = address_of(&directory, &account).to_lowercase().contains(&search)
+        let is_shown = estafette_fold::contains(&address_of(&directory, &account), &query.search)
             && caller.opens(&directory, &account, Right::Accounts);
         is_shown
             .then(|| (id, to_wire(&directory, &account, false)))

@@ -15,6 +15,7 @@ use axum::{Extension, Json};
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_auth::{Guarded, secrets};
+use estafette_delivery::Author;
 use estafette_directory::{
     Account, Actor, Change, CredentialChange, CredentialEdit, CredentialRefusal, Directory, LinkPurpose,
     Origin, RESET_LINKS_MAX, Refusal, Resolution, SingleUseLink,
@@ -97,8 +98,8 @@ async fn send_reset_link(api: &Api, name: &str, origin: Origin) -> Result<(), Ap
     let token = secrets::token(Some(account.id))?;
     let change = CredentialEdit::RequestReset(token.digest, to.clone()).of(account.id);
     api.peers.change(Actor::System, origin, change).await?;
-    let link = api.link_url(&account, "/reset", &token.text);
-    api.notify(&account, to, "reset", vec![("link", link)]).await
+    let values = vec![("link", api.link_url(&account, "/reset", &token.text))];
+    api.notify(Author::Nobody, &account, to, "reset", values, Some(token.digest)).await
 }
 
 /// Handles [`op::InspectSingleUseLink`].
@@ -167,7 +168,7 @@ async fn set_recovery_address(
     api.confirm_password(caller, &account, input.current_password.as_deref()).await?;
     let Some(address) = input.address else {
         api.edit_credentials(caller, account.id, CredentialEdit::RemoveRecoveryAddress).await?;
-        return status(&api, account.id);
+        return status(&api, account.id).await;
     };
     let to = extract::address("address", address.trim())?;
     check_recipient(&api.directory(), &account, "address", &to)?;
@@ -180,9 +181,9 @@ async fn set_recovery_address(
     )
     .await?;
     let link = api.link_url(&account, "/confirm", &token.text);
-    let author = api.author(caller, estafette_delivery::Author::Automatic);
-    api.notify_for(author, &account, to, "recovery-address", vec![("link", link)]).await?;
-    status(&api, account.id)
+    let author = api.author(caller, Author::Automatic);
+    api.notify(author, &account, to, "recovery-address", vec![("link", link)], Some(token.digest)).await?;
+    status(&api, account.id).await
 }
 
 /// Refuses an address at which a link for `account` would be useless or unsafe.

@@ -7,6 +7,7 @@
 pub(crate) mod app_passwords;
 pub(crate) mod issued;
 pub(crate) mod links;
+pub(crate) mod outcome;
 pub(crate) mod passkeys;
 pub(crate) mod password;
 pub(crate) mod second_factor;
@@ -32,7 +33,6 @@ use estafette_auth::{Guarded, Method};
 use estafette_directory::{
     Account, CredentialEdit, CredentialRefusal, Directory, LinkPurpose, Origin, Refusal,
 };
-use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -46,20 +46,19 @@ async fn show(
     State(api): State<Api>,
     Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::CredentialStatus>, ApiError> {
-    status(&api, account)
+    status(&api, account).await
 }
 
-fn status(api: &Api, id: AccountId) -> Result<Json<wire::CredentialStatus>, ApiError> {
+async fn status(api: &Api, id: AccountId) -> Result<Json<wire::CredentialStatus>, ApiError> {
+    let purposes = [LinkPurpose::RecoveryAddress, LinkPurpose::Invitation, LinkPurpose::Reset];
+    let links: Vec<_> =
+        purposes.into_iter().filter_map(|purpose| outcome::newest(&api.directory(), id, purpose)).collect();
+    let outcomes = outcome::Outcomes::read(api, &links).await;
+    let pending =
+        |purpose| links.iter().find(|link| link.purpose == purpose).map(|link| outcomes.pending(link));
     let directory = api.directory();
     let account = directory.account(id).ok_or(Refusal::UnknownAccount)?;
     let all = directory.credentials(id).cloned().unwrap_or_default();
-    let pending = |purpose| {
-        let link = directory.valid_links(id, purpose, now_ms()).next()?;
-        Some(wire::PendingLink {
-            sent_to: link.sent_to.as_ref().map(ToString::to_string),
-            expires_ms: link.expires_ms(),
-        })
-    };
     Ok(Json(wire::CredentialStatus {
         password_ms: account.password_hash.as_ref().map(|_| account.password_ms),
         ldap: directory.ldap_state(account),
@@ -72,6 +71,7 @@ fn status(api: &Api, id: AccountId) -> Result<Json<wire::CredentialStatus>, ApiE
         recovery_address: directory.recovery_address(id).as_ref().map(ToString::to_string),
         pending_recovery_address: pending(LinkPurpose::RecoveryAddress),
         invitation: pending(LinkPurpose::Invitation),
+        password_reset: pending(LinkPurpose::Reset),
     }))
 }
 

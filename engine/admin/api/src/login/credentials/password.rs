@@ -95,7 +95,7 @@ async fn change(
     JsonBody(input): JsonBody<wire::PasswordUpdate>,
 ) -> Result<Json<wire::CredentialStatus>, ApiError> {
     api.edit_credentials(caller, account, CredentialEdit::RequirePasswordChange(input.must_change)).await?;
-    status(&api, account)
+    status(&api, account).await
 }
 
 /// Handles [`op::RemovePassword`].

@@ -95,7 +95,7 @@ async fn reset(
     } else {
         HeaderMap::new()
     };
-    Ok((cookie, status(&api, account.id)?))
+    Ok((cookie, status(&api, account.id).await?))
 }
 
 /// Handles [`op::ReplaceRecoveryCodes`].

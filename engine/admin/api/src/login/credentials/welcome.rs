@@ -4,6 +4,7 @@
 //! returned, never both, so that using a mailed link proves control of the address.
 
 use super::links::check_recipient;
+use super::outcome::new_queue_id;
 use super::{login_name, status};
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
@@ -20,7 +21,7 @@ use estafette_delivery::Author;
 use estafette_delivery::generated::language;
 use estafette_delivery::notices::Notice;
 use estafette_directory::{
-    Account, Change, CredentialEdit, Language, LinkPurpose, OwnerChange, Refusal, Role,
+    Account, Change, CredentialEdit, Digest, Language, LinkPurpose, OwnerChange, Refusal, Role,
 };
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address, DomainId};
@@ -54,41 +55,32 @@ impl Api {
         self.notifier.url(self.link_domain(account), &format!("{page}#{token}"))
     }
 
-    /// Queues a mail about `account`. Its template also gets the value `login`.
-    pub(super) async fn notify(
-        &self,
-        account: &Account,
-        to: Address,
-        template: &'static str,
-        values: Values,
-    ) -> Result<(), ApiError> {
-        self.notify_for(Author::Nobody, account, to, template, values).await
-    }
-
     /// The author of the mail that `caller` causes. An operator speaks for the server.
     pub(crate) fn author(&self, caller: Caller, kind: fn(AccountId) -> Author) -> Author {
         caller.own().filter(|_| !caller.is_operator(&self.directory())).map_or(Author::Nobody, kind)
     }
 
-    pub(super) async fn notify_for(
+    /// Queues a mail about `account`. Its template also gets the value `login`. `link` is the digest of
+    /// the single-use link in it.
+    pub(super) async fn notify(
         &self,
         author: Author,
         account: &Account,
         to: Address,
         template: &'static str,
         mut values: Values,
+        link: Option<Digest>,
     ) -> Result<(), ApiError> {
         // A quoted local part could carry a sentence or a link under the provider's address.
         let is_plain = |c: char| c.is_alphanumeric() || "@.-_+'&".contains(c);
         let login = Some(login_name(&self.directory(), account)).filter(|name| name.chars().all(is_plain));
         values.push(("login", login.unwrap_or_else(|| account.username.to_string())));
-        let sent = self
-            .notifier
-            .send_for(
-                author,
-                Notice { to, about: Some(account.id), domain: account.domain, template, values },
-            )
-            .await;
+        let notice = Notice { to, about: Some(account.id), domain: account.domain, template, values };
+        let id = link.and_then(|digest| new_queue_id(&self.directory(), account.id, &digest));
+        let sent = match id {
+            Some(id) => self.notifier.send_with_id(id, author, notice).await,
+            None => self.notifier.send_for(author, notice).await,
+        };
         Ok(sent.map_err(|error| match error {
             estafette_delivery::notices::Error::Deferred => {
                 Coded::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", error)
@@ -105,8 +97,9 @@ impl Api {
         caller: Caller,
         account: &Account,
         to: Address,
-        link: Option<String>,
+        link: Option<(String, Digest)>,
     ) -> Result<(), ApiError> {
+        let (link, digest) = link.unzip();
         let domain = self.link_domain(account);
         let ports = self.public.ports();
         let hosts = self.public.client_hosts(&self.directory(), domain);
@@ -133,7 +126,7 @@ impl Api {
             ("pages", self.notifier.url(domain, "/")),
             ("link", link.unwrap_or_default()),
         ];
-        self.notify_for(self.author(caller, Author::Automatic), account, to, template, values).await
+        self.notify(self.author(caller, Author::Automatic), account, to, template, values, digest).await
     }
 
     /// Gives an account the language that was chosen for its welcome, unless it has one.
@@ -170,7 +163,7 @@ impl Api {
         self.edit_credentials(caller, account.id, edit).await?;
         let url = self.link_url(account, "/reset", &token.text);
         let Some(to) = to else { return Ok(wire::CreatedSingleUseLink { url: Some(url), expires_ms }) };
-        self.welcome(caller, account, to, Some(url)).await?;
+        self.welcome(caller, account, to, Some((url, token.digest))).await?;
         Ok(wire::CreatedSingleUseLink { url: None, expires_ms })
     }
 
@@ -208,7 +201,7 @@ async fn revoke_invitation(
     Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::CredentialStatus>, ApiError> {
     api.edit_credentials(caller, account, CredentialEdit::RevokeInvitation).await?;
-    status(&api, account)
+    status(&api, account).await
 }
 
 /// Handles [`op::SendWelcomeMail`].

@@ -92,7 +92,7 @@ fn address_of(api: &Api, account: AccountId) -> Option<String> {
     )
 }
 
-fn event(event: &Event, copy_to: Option<String>) -> wire::TraceEvent {
+pub(crate) fn event(event: &Event, copy_to: Option<String>) -> wire::TraceEvent {
     let reply = event.reply.as_ref();
     let has_failed =
         event.status == Status::Bounced || (event.attempt > 0 && reply.is_some_and(|one| one.code >= 400));

@@ -135,7 +135,7 @@ async fn page(
     accounts: &[(AccountId, u64)],
     query: &wire::QuarantineQuery,
 ) -> Result<wire::Page<wire::QuarantinedMessage>, ApiError> {
-    let search = query.search.trim().to_lowercase();
+    let search = query.search.trim();
     let limit = query.limit.unwrap_or(LIMIT_MAX).clamp(1, LIMIT_MAX);
     let mut last: Option<QuarantinePosition> = query.after.as_deref().map(decode_cursor).transpose()?;
     // One message beyond the page shows that another page follows.
@@ -147,7 +147,7 @@ async fn page(
         for entry in &entries {
             let item =
                 describe::summary(api, entry.position, entry.size, &Message::read(&entry.header, false));
-            let has = |text: &String| text.to_lowercase().contains(&search);
+            let has = |text: &String| estafette_fold::contains(text, search);
             if has(&item.address) || [&item.from, &item.sender, &item.subject].into_iter().flatten().any(has)
             {
                 if items.len() == limit {

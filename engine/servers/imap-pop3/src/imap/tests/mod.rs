@@ -100,6 +100,7 @@ impl Fixture {
                 size: body.len() as u64,
                 blob: hash,
                 links: Default::default(),
+                has_files: None,
             };
             let messages = vec![message; estafette_mailbox::COMMAND_MESSAGES_MAX];
             let blobs = vec![NewBlob::with_hash(hash, vec![body.clone()])];

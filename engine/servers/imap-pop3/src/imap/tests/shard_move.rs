@@ -18,6 +18,7 @@ fn message_of(body: &NewBlob) -> NewMessage {
         size: 1,
         blob: body.hash(),
         links: Default::default(),
+        has_files: None,
     }
 }
 

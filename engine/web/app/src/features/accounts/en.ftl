@@ -28,6 +28,7 @@ accounts-locked-help = Closes the account to the delegates who may not open lock
 accounts-nearly-full = Nearly full
 accounts-leaver = Left the directory
 accounts-no-password = No password yet
+accounts-invitation-failed = Invitation failed
 accounts-no-mailbox = No mailbox
 accounts-disable = Disable
 accounts-enable = Enable

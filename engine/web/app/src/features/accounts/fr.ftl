@@ -28,6 +28,7 @@ accounts-locked-help = Ferme le compte aux délégués qui ne peuvent pas ouvrir
 accounts-nearly-full = Presque plein
 accounts-leaver = Sorti de l’annuaire
 accounts-no-password = Sans mot de passe
+accounts-invitation-failed = Invitation non remise
 accounts-no-mailbox = Sans boîte
 accounts-disable = Désactiver
 accounts-enable = Activer

@@ -1,9 +1,10 @@
 import { api, ApiError, call, type Schemas } from '@/api';
 import { mayInDomain, useAccess } from '@/app';
+import { causeOf, InviteAgain } from '@/features/creds/LinkMail';
 import { keptDays } from '@/features/domains/actions';
 import { restoreAccount } from '@/features/domains/deletedLists';
 import { useFormat, useT } from '@/i18n';
-import { Badge, RadioGroup, Row, SizeField, confirm, toast, type FormState } from '@/ui';
+import { Badge, Muted, RadioGroup, Row, SizeField, confirm, toast, type FormState } from '@/ui';
 import { References, Successor } from './Successor';
 
 export type Account = Schemas['AccountDetails'];
@@ -107,6 +108,7 @@ export function statesOf(account: Account, warnings?: Warnings) {
     account.locked && 'accounts-locked',
     account.ldap === 'left' && 'accounts-leaver',
     !account.has_password && !account.ldap && 'accounts-no-password',
+    account.invitation_failure && 'accounts-invitation-failed',
     !account.services.mailbox && 'accounts-no-mailbox',
     account.dead_destinations.length > 0 && 'accounts-dead-destination',
     account.paused_forwards && 'accounts-paused-forwards',
@@ -115,6 +117,7 @@ export function statesOf(account: Account, warnings?: Warnings) {
 }
 
 const WARNING_STATES = [
+  'accounts-invitation-failed',
   'accounts-leaver',
   'accounts-disabled-short',
   'accounts-state-full',
@@ -130,6 +133,7 @@ export function State({ account, warnings }: { account: Account; warnings?: Warn
       : WARNING_STATES.includes(state)
         ? 'warning'
         : 'neutral';
+  const cause = causeOf(account.invitation_failure);
   return (
     <Row>
       {statesOf(account, warnings).map((state) => (
@@ -137,6 +141,8 @@ export function State({ account, warnings }: { account: Account; warnings?: Warn
           {t(state)}
         </Badge>
       ))}
+      {cause && <Muted>{t(cause)}</Muted>}
+      {account.invitation_failure && <InviteAgain account={account.username} />}
     </Row>
   );
 }

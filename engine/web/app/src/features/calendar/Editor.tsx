@@ -3,11 +3,13 @@
 import * as Dav from '@/dav/client';
 import { differences } from '@/dav/lines';
 import { optionsOf } from '@/dav/names';
+import { PeopleInput } from '@/features/contacts/People';
 import { useT, type Translate } from '@/i18n';
 import {
   Checkbox,
   DateField,
   Dialog,
+  Field,
   Form,
   IconButton,
   NumberField,
@@ -23,11 +25,10 @@ import * as A from './actions';
 import { Availability } from './Availability';
 import { userIn } from './data';
 import { isAddress, isForeign } from './event';
-import { GuestsField } from './People';
 import { FREQUENCIES, ONCE, suited, type Repeat } from './rule';
 import { repeatOf, type User } from './series';
 import * as T from './time';
-import { toFields, toValues, type Values } from './values';
+import { guestsOf, toFields, toValues, type Values } from './values';
 import { timeErrors, When, type Part } from './When';
 import { useWords } from './words';
 import { Zones } from './zones';
@@ -218,12 +219,33 @@ function organizerIn(calendar: Dav.Collection, user: User, chosen: string) {
 
 function Guests(props: Part & { calendar: Dav.Collection; old?: A.Opened; user: User }) {
   const [t, { form, calendar, old, user }] = [useT(), props];
-  const { guests, organizer } = form.values;
+  const { organizer, typedGuest } = form.values;
+  const guests = guestsOf(form.values)
+    .map((guest) => guest.email)
+    .filter(isAddress);
   const { email, addresses } = organizerIn(calendar, user, organizer);
   const isFirst = guests.length > 0 && !old?.event.organizer;
   return (
     <>
-      <GuestsField {...form.field('guests')} />
+      <Field
+        {...form.field('guests')}
+        label={t('calendar-guests')}
+        help={t('calendar-guests-help')}
+      >
+        {(control) => (
+          <PeopleInput
+            className="input chips"
+            input={control}
+            value={form.values.guests}
+            typed={typedGuest}
+            isInvalid={(guest) => !isAddress(guest.email)}
+            onChange={(list, text) => {
+              form.set('guests', list);
+              form.set('typedGuest', text);
+            }}
+          />
+        )}
+      </Field>
       <Availability
         people={[email, ...guests]}
         values={form.values}
@@ -250,8 +272,10 @@ function validate(
   into: Dav.Collection,
   old?: A.Opened,
 ) {
-  const bad = values.guests.find((guest) => !isAddress(guest) && !initial.guests.includes(guest));
-  const isMeeting = values.guests.length > 0 || old?.event.organizer;
+  const guests = guestsOf(values).map(({ email }) => email);
+  const isNew = (guest: string) => !initial.guests.some(({ email }) => email === guest);
+  const bad = guests.find((guest) => !isAddress(guest) && isNew(guest));
+  const isMeeting = guests.length > 0 || old?.event.organizer;
   const changesOwner = old && !Dav.haveSameOwner(old.calendar.href, into.href);
   return {
     ...timeErrors(t, values),

@@ -1,7 +1,7 @@
 // The cards in a message that has iCalendar parts (iMIP, RFC 6047). Opening it changes nothing.
 
 import { isOffline } from '@/api';
-import { changing, type Collection } from '@/dav/client';
+import { changing, type Collection, type Standing } from '@/dav/client';
 import { same, textOf, type Component } from '@/dav/lines';
 import { optionsOf } from '@/dav/names';
 import { useT } from '@/i18n';
@@ -22,7 +22,7 @@ import { declineCounter } from './answers';
 import { useUser, type Copy } from './data';
 import * as E from './event';
 import { Fact, Facts } from './Facts';
-import * as I from './itip';
+import * as I from './message';
 import * as R from './received';
 import { Responder } from './Responder';
 import * as S from './series';
@@ -34,7 +34,7 @@ const CONFLICTS_SHOWN = 5;
 
 interface Props {
   received: R.Received;
-  state: I.State;
+  state: Standing;
   origin: I.Origin;
   user: S.User;
   /** The calendar for new events, if the user can write to any. */
@@ -99,12 +99,12 @@ function Answers(props: Props & { into: Collection }) {
           {...{ event, zones, user, current: isCurrent ? self?.answer : undefined }}
           mayPropose
           act={(action) =>
-            changing(async () => action(await R.prepare(received, isCurrent, user, into, group)))
+            changing(async () => action(await R.prepare(received, user, into, group)))
           }
         />
       )}
       {(state === 'update' || (state === 'new' && !asks)) && (
-        <Button icon={CalendarPlus} onPress={() => R.store([received], user, into)}>
+        <Button icon={CalendarPlus} onPress={() => R.store([received], into)}>
           {t(state === 'new' ? 'calendar-add' : 'calendar-apply')}
         </Button>
       )}
@@ -113,14 +113,14 @@ function Answers(props: Props & { into: Collection }) {
 }
 
 /** What the organizer can do with a COUNTER. */
-function Proposal({ received, copy, origin, user }: Props & { copy: Copy }) {
+function Proposal({ received, copy, user }: Props & { copy: Copy }) {
   const t = useT();
   const [isDeclined, setDeclined] = useState(false);
   const { message, event, zones } = received;
   const accept = () =>
     A.moveTo(R.opened(received, copy, user), ...wallsOf(event, zones), event.span.start.isDate);
   const decline = async () => {
-    const guest = I.speakerOf(message, origin.from)?.email ?? '';
+    const guest = I.speakerOf(message, received.author)?.email ?? '';
     await A.send(declineCounter(message, I.subjectOf(message), guest));
     setDeclined(true);
     toast(t('calendar-proposal-declined', { guest }));
@@ -139,13 +139,16 @@ function Proposal({ received, copy, origin, user }: Props & { copy: Copy }) {
 
 /** `doubt` says why the message may be forged. It then changes a stored event only after a question. */
 function Actions(props: Props & { into: Collection; doubt?: string }) {
-  const [t, { received, state, origin, user, into, doubt }] = [useT(), props];
+  const [t, { received, state, user, into, doubt }] = [useT(), props];
   const { message, copy } = received;
   if (!copy) return state === 'new' && <Answers {...props} />;
-  const apply = () =>
-    state === 'cancel' ? R.applyCancel(received, copy, user) : R.store([received], user, into);
-  if (doubt && (state === 'update' || state === 'cancel')) {
-    const action = t(state === 'cancel' ? 'calendar-remove-anyway' : 'calendar-apply-anyway');
+  const apply = () => {
+    if (state === 'reply') return R.recordReply(received, into);
+    return state === 'cancel' ? R.applyCancel(received, into) : R.store([received], into);
+  };
+  if (doubt && (state === 'update' || state === 'cancel' || state === 'reply')) {
+    const verb = { update: 'apply', cancel: 'remove', reply: 'record' }[state];
+    const action = t(`calendar-${verb}-anyway`);
     const question = {
       title: t('calendar-doubt-title'),
       body: `${doubt} ${t('calendar-doubt-advice')}`,
@@ -155,13 +158,8 @@ function Actions(props: Props & { into: Collection; doubt?: string }) {
   }
   if (state === 'update' || state === 'current') return <Answers {...props} />;
   if (state === 'counter') return <Proposal {...props} copy={copy} />;
-  const guest = I.speakerOf(message, origin.from);
-  if (state === 'reply' && guest) {
-    return (
-      <Button onPress={() => R.recordReply(received, copy, guest, user)}>
-        {t('calendar-record')}
-      </Button>
-    );
+  if (state === 'reply') {
+    return <Button onPress={apply}>{t('calendar-record')}</Button>;
   }
   const isLeft =
     state === 'cancelled' && I.methodOf(message) === 'CANCEL' && knownOf(props)?.cancelled;
@@ -184,7 +182,7 @@ function Summary(props: Props) {
   const [method, known] = [I.methodOf(message), knownOf(props)];
   const isOfGuest = method === 'REPLY' || method === 'COUNTER';
   const comment = isOfGuest
-    ? I.speakerOf(message, origin.from)?.comment
+    ? I.speakerOf(message, received.author || origin.from)?.comment
     : textOf(I.subjectOf(message), 'COMMENT').trim();
   // The user's copy has the answers that were given since.
   const attendees =
@@ -222,7 +220,10 @@ function Card(props: Props & { children?: ReactNode }) {
   const [t, words] = [useT(), useWords()];
   const { received, state, origin, user, into } = props;
   const { message, event, zones, conflicts } = received;
-  const [method, guest] = [I.methodOf(message), I.speakerOf(message, origin.from)];
+  const [method, guest] = [
+    I.methodOf(message),
+    I.speakerOf(message, received.author || origin.from),
+  ];
   const name = guest?.name || guest?.email || origin.from;
   const kind =
     method === 'REPLY' && guest
@@ -232,7 +233,7 @@ function Card(props: Props & { children?: ReactNode }) {
         })
       : t('calendar-message', { method, name });
   const day = zones.localWall(event.span.start) || zones.at(Date.now()).wall;
-  const found = I.doubtOf(message, state, origin, user);
+  const found = I.doubtOf(received, origin, user);
   const doubt =
     found && t(`calendar-doubt-${found.reason}`, { from: origin.from, author: found.author });
   const isOpen = ['new', 'update', 'current', 'counter'].includes(state);
@@ -281,17 +282,15 @@ function Cards({
   const t = useT();
   const [chosen, choose] = useState('');
   const query = useQuery({
-    queryKey: ['dav', 'invitation', id, user],
-    queryFn: () => R.lookUp(messages, user),
+    queryKey: ['dav', 'invitation', id, origin.from, user],
+    queryFn: () => R.lookUp(messages, origin.from, user),
     structuralSharing: false,
   });
   return (
     <Loaded query={query}>
       {({ calendars, received: all }) => {
         const into = calendars.find(({ href }) => href === chosen) ?? calendars.at(0);
-        const stateOf = (each: R.Received) =>
-          I.assess(each.message, R.storedOf(each), user, origin.from);
-        const fresh = all.filter((each) => stateOf(each) === 'new');
+        const fresh = all.filter(({ standing }) => standing === 'new');
         const select = into && fresh.length > 0 && calendars.length > 1 && (
           <Select
             hideLabel
@@ -305,11 +304,7 @@ function Cards({
           <>
             {into && all.length > 1 && fresh.length > 0 && (
               <div className="row">
-                <Button
-                  variant="primary"
-                  icon={CalendarPlus}
-                  onPress={() => R.store(fresh, user, into)}
-                >
+                <Button variant="primary" icon={CalendarPlus} onPress={() => R.store(fresh, into)}>
                   {t('calendar-add-all', { count: fresh.length })}
                 </Button>
                 {select}
@@ -319,7 +314,7 @@ function Cards({
               <Card
                 key={received.event.uid}
                 {...{ received, origin, user, into }}
-                state={stateOf(received)}
+                state={received.standing}
               >
                 {all.length === 1 && select}
               </Card>

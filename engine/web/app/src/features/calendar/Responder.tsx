@@ -1,6 +1,7 @@
 // The ways of answering an invitation, in a message and in the calendar.
 
 import { same } from '@/dav/lines';
+import { PersonField } from '@/features/contacts/People';
 import { useT } from '@/i18n';
 import {
   ActionMenu,
@@ -17,7 +18,6 @@ import { useState } from 'react';
 import * as A from './actions';
 import { Availability } from './Availability';
 import * as E from './event';
-import { PersonField } from './People';
 import { ONCE } from './rule';
 import type { User } from './series';
 import { toFields, toValues } from './values';

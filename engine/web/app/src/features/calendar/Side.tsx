@@ -1,4 +1,4 @@
-import { isOwn, type Collection } from '@/dav/client';
+import { isBirthdays, isOwn, type Collection } from '@/dav/client';
 import { CollectionMenu, Entry, Owner, Section } from '@/dav/Frame';
 import { nameOf } from '@/dav/names';
 import { useFormat, useT } from '@/i18n';
@@ -145,6 +145,7 @@ export function CalendarList({
         action={{ icon: Plus, label: t('calendar-new-calendar'), onPress: () => setEdited({}) }}
       >
         {calendars.filter(isOwn).map(row)}
+        {calendars.filter(isBirthdays).map(row)}
       </Section>
       {shared.length > 0 && <Section title={t('dav-shared')}>{shared.map(row)}</Section>}
       <Section

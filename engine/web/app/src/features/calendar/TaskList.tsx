@@ -4,8 +4,7 @@ import * as Dav from '@/dav/client';
 import type { Collection } from '@/dav/client';
 import { differences } from '@/dav/lines';
 import { labelOf, optionsOf } from '@/dav/names';
-import { simplify } from '@/features/contacts/model';
-import { useT } from '@/i18n';
+import { fold, useT } from '@/i18n';
 import {
   attempt,
   Button,
@@ -252,7 +251,7 @@ export function TaskList({ calendars: all, hidden, text, now, user }: Props) {
   const TaskDialog = opened?.calendar.mayChange && !opened.isHidden ? TaskEditor : TaskFacts;
   const list = (tasks: Task[]) => {
     const found = tasks.filter(({ title, notes }) =>
-      simplify(`${title} ${notes}`).includes(simplify(text)),
+      fold(`${title} ${notes}`).includes(fold(text)),
     );
     const within = (group: string) => found.filter((task) => groupOf(task, now) === group);
     const done = within('done').reverse();

@@ -43,30 +43,11 @@ export const respond = (target: S.Target, reply: E.Reply, scope: S.Scope) =>
       ...commentLines(reply.comment),
     ];
     E.writeAnswer(event, (email) => E.isSelf(email, target.user.addresses), reply);
-    if (reply.delegate)
-      E.addAttendee(event, { name: '', email: reply.delegate }, { delegator: self.email });
+    if (reply.delegate) E.addDelegate(event, reply.delegate, self.email);
     // The server replies by itself only if the answer differs (RFC 6638 §7.2).
     const organizer = self.answer === reply.answer && L.first(event, 'ORGANIZER');
     if (organizer)
       L.replace(event, 'ORGANIZER', L.changed(organizer, { 'SCHEDULE-FORCE-SEND': 'REPLY' }));
-  });
-
-/** The object with the user as a member of an invited group, where they are not an attendee yet. */
-export const join = (target: S.Target, group: string) =>
-  S.editing(target, 'all', (event) => {
-    const isInvited = L.all(event, 'ATTENDEE').some((line) => E.emailOf(line) === group);
-    if (isInvited && !selfLineOf(event, target.user)) E.addAttendee(event, target.user, { group });
-  });
-
-/** The organizer's object with the answer of a guest, who may be new as a member or a delegate. */
-export const record = (target: S.Target, guest: E.Person, scope: S.Scope) =>
-  S.editing(target, scope, (event) => {
-    const listed = L.all(event, 'ATTENDEE').map(E.emailOf);
-    if (![guest.email, guest.group, guest.delegator].some((one) => listed.includes(one))) return;
-    E.addAttendee(event, guest, guest);
-    E.writeAnswer(event, (email) => email === guest.email, guest);
-    if (guest.delegate)
-      E.addAttendee(event, { name: '', email: guest.delegate }, { delegator: guest.email });
   });
 
 function messageAbout(method: string, source: Component, event: Component, more: Line[]) {

@@ -2,7 +2,7 @@
 
 import * as Dav from '@/dav/client';
 import type { Collection, Stored } from '@/dav/client';
-import { unescapeText, valueOf, type Component } from '@/dav/lines';
+import type { Component } from '@/dav/lines';
 import { useFormat } from '@/i18n';
 import { useQuery } from '@tanstack/react-query';
 import { useMemo } from 'react';
@@ -115,7 +115,7 @@ export async function expand(
 /** One occurrence of each event that has a text: the next, or else the first. */
 export async function searchEvents(calendars: Collection[], text: string, zone: string) {
   const inCalendar = async (calendar: Collection) => {
-    const filters = TEXTS.map(([, name]) => contains(name, text, 'i;unicode-casemap'));
+    const filters = TEXTS.map(([, name]) => contains(name, text, 'vnd-estafette;search'));
     const answers = await Promise.all(
       filters.map((filter) => query(calendar, having('VEVENT', filter))),
     );
@@ -141,16 +141,4 @@ export const readAll = async (calendar: Collection) => (await query(calendar)).o
 export interface Copy {
   calendar: Collection;
   stored: Stored;
-}
-
-export async function findByUid(calendars: Collection[], uid: string): Promise<Copy | undefined> {
-  const filter = having('VEVENT', contains('UID', unescapeText(uid), 'i;octet'));
-  const inCalendar = async (calendar: Collection) =>
-    (await query(calendar, filter)).objects.map((stored) => ({ calendar, stored }));
-  // The filter matches a part of the UID.
-  return (await Promise.all(calendars.map(inCalendar)))
-    .flat()
-    .find(({ stored }) =>
-      eventsOf(parseCalendar(stored.text)).some((event) => valueOf(event, 'UID') === uid),
-    );
 }

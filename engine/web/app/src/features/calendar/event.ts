@@ -286,17 +286,9 @@ export function writeAnswer(event: Component, is: (email: string) => boolean, re
   );
 }
 
-/** Adds an attendee who is missing. `through` has the group, or the attendee who has delegated. */
-export function addAttendee(
-  event: Component,
-  { name, email }: Address,
-  through: Partial<Pick<Person, 'group' | 'delegator'>>,
-) {
+/** Adds the attendee who takes the place of `delegator`, unless it is there. */
+export function addDelegate(event: Component, email: string, delegator: string) {
   if (L.all(event, 'ATTENDEE').some((line) => emailOf(line) === email)) return;
-  const params = {
-    ...{ CN: name, PARTSTAT: 'NEEDS-ACTION', RSVP: 'TRUE' },
-    MEMBER: through.group && mailto(through.group),
-    'DELEGATED-FROM': through.delegator && mailto(through.delegator),
-  };
+  const params = { PARTSTAT: 'NEEDS-ACTION', RSVP: 'TRUE', 'DELEGATED-FROM': mailto(delegator) };
   event.lines.push(L.line('ATTENDEE', mailto(email), params));
 }

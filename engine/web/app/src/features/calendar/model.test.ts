@@ -72,7 +72,7 @@ test('the following occurrences are a new invitation, and only a new time raises
   ];
   const [old, rest] = S.change(second(...people), { title: 'New' }, 'later').map(serialize);
   expect(old).toContain('PARTSTAT=ACCEPTED');
-  expect(rest).toContain('PARTSTAT=NEEDS-ACTION');
+  expect(/^UID:.*/m.exec(rest)?.[0]).not.toBe(/^UID:.*/m.exec(old)?.[0]);
   const guests = ['bo@example.net', 'cy@example.net'].map((email) => ({ name: '', email }));
   expect(serialize(S.change(second(...people), { guests }, 'all')[0])).not.toContain('SEQUENCE');
   expect(serialize(S.change(second(...people), { span }, 'all')[0])).toContain('SEQUENCE:1');

@@ -1,6 +1,7 @@
-// Reads the iCalendar parts of a message, finds their events in the user's own calendars, and
-// stores what the user decides.
+// Reads the iCalendar parts of a message, asks the server what they mean for the user's own
+// calendars, and has it apply them when the user asks for that.
 
+import { ApiError } from '@/api';
 import * as Dav from '@/dav/client';
 import type { Collection } from '@/dav/client';
 import { serialize, type Component } from '@/dav/lines';
@@ -8,10 +9,9 @@ import { translate } from '@/i18n';
 import { fetchBlob, type BodyPart } from '@/jmap';
 import { toast } from '@/ui';
 import * as A from './actions';
-import { join, record } from './answers';
-import { findByUid, readRange, type Copy, type Occurrence } from './data';
+import { readRange, type Copy, type Occurrence } from './data';
 import * as E from './event';
-import * as I from './itip';
+import * as I from './message';
 import { holdsEvents } from './queries';
 import type { Scope, User } from './series';
 import { Zones } from './zones';
@@ -26,6 +26,11 @@ export interface Received {
   message: Component;
   event: E.Details;
   zones: Zones;
+  /** The address that the mail has come from. */
+  from: string;
+  standing: Dav.Standing;
+  /** The guest or the organizer in whose name the server would apply the message, or empty. */
+  author: string;
   /** The user's own copy. One in a shared or subscribed calendar is somebody else's. */
   copy?: Copy;
   conflicts: Occurrence[];
@@ -34,6 +39,9 @@ export interface Received {
 const ownCalendars = async () =>
   (await Dav.listCollections('calendars')).filter(Dav.isOwn).filter(holdsEvents);
 
+const isRefusal = (error: unknown) =>
+  ['dav-invalid', 'dav-refused', 'dav-denied'].some((code) => Dav.hasCode(error, code));
+
 async function readPart(part: BodyPart) {
   // JMAP reports US-ASCII for a part without a charset, whereas iCalendar then means UTF-8.
   const charset = /^(?!us-ascii$)[\w.:+-]+$/i.exec(part.charset ?? '')?.[0];
@@ -41,8 +49,7 @@ async function readPart(part: BodyPart) {
     return await Dav.repair(await fetchBlob(part), charset);
   } catch (error) {
     // What is no calendar remains an ordinary attachment.
-    if (['dav-invalid', 'dav-refused', 'dav-denied'].some((code) => Dav.hasCode(error, code)))
-      return '';
+    if (isRefusal(error)) return '';
     throw error;
   }
 }
@@ -55,19 +62,32 @@ export async function readParts(parts: BodyPart[]) {
   return { messages: I.splitMessages(texts), isTooLarge: fitting.length < parts.length };
 }
 
-export async function lookUp(messages: Component[], user: User) {
+async function assess(message: Component, from: string, calendars: Collection[]) {
+  try {
+    const { standing, author, href } = await Dav.postOpened(serialize(message), from);
+    const calendar = calendars.find((each) => each.href === Dav.collectionOf(href));
+    return { standing, author, copy: calendar && { calendar, stored: await Dav.read(href) } };
+  } catch (error) {
+    // A message that no calendar can store is only shown.
+    if (isRefusal(error)) return { standing: 'other' as const, author: '' };
+    throw error;
+  }
+}
+
+export async function lookUp(messages: Component[], sender: string, user: User) {
   const calendars = await ownCalendars();
   const one = async (message: Component, hasCard: boolean): Promise<Received> => {
     const zones = new Zones(user.zone, message);
     const event = { ...E.readEvent(I.subjectOf(message), zones), reminders: [] };
     const [from, to] = [zones.localWall(event.span.start), zones.localWall(event.span.end)];
-    const [copy, { occurrences }] = await Promise.all([
-      findByUid(calendars, event.uid),
+    const [assessed, { occurrences }] = await Promise.all([
+      assess(message, sender, calendars),
       readRange(hasCard ? calendars : [], from, Math.max(to, from + 1), user.zone),
     ]);
     const blocks = (other: Occurrence) =>
       other.uid !== event.uid && other.busy && !E.isOff(other, user.addresses);
-    return { message, event, zones, copy, conflicts: occurrences.filter(blocks) };
+    const conflicts = occurrences.filter(blocks);
+    return { ...assessed, message, event, zones, conflicts, from: sender };
   };
   const received: Received[] = [];
   for (let at = 0; at < Math.min(messages.length, EVENTS_MAX); at += PARALLEL) {
@@ -82,32 +102,41 @@ export async function lookUp(messages: Component[], user: User) {
 export const storedOf = ({ copy }: Received) => copy && E.parseCalendar(copy.stored.text);
 const scopeOf = ({ event }: Received): Scope => (event.recurrenceId ? 'this' : 'all');
 
-/** The change that stores an object as the user's copy. A new one goes into the calendar `into`. */
-function storing({ copy }: Received, object: Component, into: Collection) {
-  const text = serialize(object);
-  return copy ? Dav.update(copy.stored, text) : Dav.creation(into.href, text);
+/** Has the server apply a message, and returns the user's object. A new one goes into `into`. */
+async function apply({ message, from, standing }: Received, into: Collection, group?: string) {
+  const text = serialize(message);
+  if (standing === 'new' || standing === 'current') {
+    // The card has not asked whether this message may change an event that was stored meanwhile.
+    const present = await Dav.postOpened(text, from);
+    if (present.standing === 'update') throw new ApiError(412, { code: 'dav-conflict' });
+  }
+  const { href } = await Dav.postOpened(text, from, into.href, group);
+  return href ? Dav.read(href) : undefined;
 }
 
-const silently = async (changes: Dav.Change[], text: string) =>
-  toast(text, { undo: await Dav.commit(changes, true) });
-
-/** Adds or updates events, without an answer. */
-export function store(all: Received[], user: User, into: Collection) {
-  const changes = all.map((each) =>
-    storing(each, I.incorporate(each.message, storedOf(each), user), into),
-  );
-  return silently(changes, translate('calendar-stored', { count: all.length }));
+/** Applies messages without an answer, and offers to undo that. */
+async function applyAll(all: Received[], into: Collection, text: string) {
+  const reverse: Dav.Change[] = [];
+  await Dav.changing(async () => {
+    for (const received of all) {
+      const [old, present] = [received.copy?.stored, await apply(received, into)];
+      if (present) reverse.push(Dav.update(present, old?.text));
+      else if (old) reverse.push({ href: old.href, text: old.text });
+    }
+  });
+  toast(text, { undo: () => Dav.commit(reverse, true) });
 }
 
-export function applyCancel({ message }: Received, { stored }: Copy, user: User) {
-  const rest = I.cancel(message, E.parseCalendar(stored.text), user);
-  return silently([Dav.update(stored, rest && serialize(rest))], translate('calendar-deleted'));
-}
+/** Adds or updates events. */
+export const store = (all: Received[], into: Collection) =>
+  applyAll(all, into, translate('calendar-stored', { count: all.length }));
 
-export function recordReply(received: Received, { stored }: Copy, guest: E.Person, user: User) {
-  const target = I.targetOf(received.message, E.parseCalendar(stored.text), user);
-  const object = record(target, guest, scopeOf(received));
-  return silently([Dav.update(stored, serialize(object))], translate('saved'));
+export const applyCancel = (received: Received, into: Collection) =>
+  applyAll([received], into, translate('calendar-deleted'));
+
+export async function recordReply(received: Received, into: Collection) {
+  await Dav.changing(() => apply(received, into));
+  toast(translate('saved'));
 }
 
 /** The occurrence or the series of the user's copy that a message is about. */
@@ -120,18 +149,10 @@ export function opened(received: Received, copy: Copy, user: User): A.Opened {
  * Makes the user's copy fit for an answer: it has this revision, and lists the user, if need be as a
  * member of `group`. The server replies when a stored answer changes, so this is stored first.
  */
-export async function prepare(
-  received: Received,
-  isCurrent: boolean,
-  user: User,
-  into: Collection,
-  group?: string,
-) {
-  const { message, copy } = received;
-  if (copy && isCurrent && !group) return opened(received, copy, user);
-  const old = storedOf(received);
-  const calendar = old && isCurrent ? old : I.incorporate(message, old, user);
-  const object = group ? join({ calendar, user }, group) : calendar;
-  const { before } = await Dav.write(storing(received, object, into), true);
-  return opened(received, { calendar: copy?.calendar ?? into, stored: before as Dav.Stored }, user);
+export async function prepare(received: Received, user: User, into: Collection, group?: string) {
+  const { standing, copy } = received;
+  if (copy && standing === 'current' && !group) return opened(received, copy, user);
+  const stored = await apply(received, into, group);
+  if (!stored) throw new ApiError(404, { code: 'dav-gone' });
+  return opened(received, { calendar: copy?.calendar ?? into, stored }, user);
 }

@@ -36,7 +36,7 @@ const ruleOf = (master: Component) => R.parseRule(L.valueOf(master, 'RRULE'));
 const overridesOf = (calendar: Component) => E.eventsOf(calendar).filter(E.recurrenceIdOf);
 const firstStart = (master: Component, zones: Zones) => E.readSpan(master, zones).start;
 
-export function overrideOf(target: Target) {
+function overrideOf(target: Target) {
   const [zones, { calendar, recurrenceId }] = [zonesOf(target), target];
   return overridesOf(calendar).find((event) => {
     const own = E.recurrenceIdOf(event) as Time;
@@ -105,7 +105,7 @@ function mapDates(master: Component, change: (time: Time) => Time | undefined) {
   });
 }
 
-export function datesOf(master: Component, name: string) {
+function datesOf(master: Component, name: string) {
   return L.all(master, name).flatMap((line) =>
     line.value.split(',').flatMap((value) => T.parseTime(value, L.param(line, 'TZID')) ?? []),
   );
@@ -252,12 +252,7 @@ function continuation(original: Target, listed: Time[]): Target {
   }
   E.writeSpan(master, E.spanFrom(cut, span, zones));
   const uid = randomUuid();
-  const isGuest = (email: string) => !E.isSelf(email, target.user.addresses);
-  for (const event of E.eventsOf(target.calendar)) {
-    L.setValue(event, 'UID', uid);
-    // For the guests, this is a new invitation.
-    E.writeAnswer(event, isGuest, { answer: 'NEEDS-ACTION' });
-  }
+  for (const event of E.eventsOf(target.calendar)) L.setValue(event, 'UID', uid);
   return target;
 }
 

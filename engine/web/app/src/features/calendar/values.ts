@@ -1,5 +1,7 @@
 // The values of the event form, and the fields that they stand for.
 
+import { distinct, parseAddresses } from '@/features/compose/addresses';
+import type { Address } from '@/jmap';
 import type { Fields } from './event';
 import { spanOf } from './period';
 import { suited, type Repeat } from './rule';
@@ -13,7 +15,9 @@ export interface Values extends Omit<Fields, 'span' | 'guests'> {
   endDay: string;
   endTime: string;
   zone: string;
-  guests: string[];
+  guests: Address[];
+  /** The text in the field of the guests that is no entry yet. */
+  typedGuest: string;
   repeat: Repeat;
   calendar: string;
   /** The address that the user has chosen to invite from, or empty. */
@@ -31,7 +35,8 @@ export function toValues(fields: Fields, repeat: Repeat, calendar: string, zone:
     endDay: T.isoDay(span.end.wall - (allDay ? T.DAY : 0)),
     endTime: allDay ? '10:00' : T.isoClock(span.end.wall),
     zone: allDay ? zone : span.start.zone,
-    guests: fields.guests.map(({ email }) => email),
+    guests: fields.guests,
+    typedGuest: '',
   };
 }
 
@@ -41,14 +46,20 @@ export const wallsOf = (v: Values) =>
     ? [T.wallOf(v.startDay), T.wallOf(v.endDay) + T.DAY]
     : [T.wallOf(v.startDay, v.startTime), T.wallOf(v.endDay, v.endTime)];
 
+/** The guests, with those whose entry the user has not ended. */
+export const guestsOf = ({ guests, typedGuest }: Values) =>
+  distinct([...guests, ...parseAddresses(typedGuest)]).map(({ name, email }) => ({
+    name: name ?? '',
+    email: email.toLowerCase(),
+  }));
+
 export function toFields(values: Values): Fields & { repeat: Repeat } {
   const { title, location, notes, reminders, busy, isPrivate } = values;
   const [from, to] = wallsOf(values);
-  const emails = new Set(values.guests.map((email) => email.toLowerCase()));
   return {
     ...{ title, location, notes, reminders, busy, isPrivate },
     span: spanOf(from, to, values.allDay, values.zone),
-    guests: [...emails].map((email) => ({ name: '', email })),
+    guests: guestsOf(values),
     repeat: suited(values.repeat, from),
   };
 }

@@ -1,6 +1,6 @@
 // Times, rules and reminders in the user's language.
 
-import { isOwn, type Collection } from '@/dav/client';
+import { isBirthdays, isOwn, type Collection } from '@/dav/client';
 import { useFormat, useT, type Format, type Translate } from '@/i18n';
 import { useMemo } from 'react';
 import type { Repeat } from './rule';
@@ -20,6 +20,7 @@ export const COLORS = {
 
 /** Without a colour of its own, somebody else's calendar still differs from the user's first. */
 export function colorOf(calendar: Collection) {
+  if (isBirthdays(calendar)) return calendar.color || COLORS.pink;
   const [own, ...others] = Object.values(COLORS);
   const sum = [...calendar.id].reduce((all, one) => all + one.charCodeAt(0), 0);
   return calendar.color || (isOwn(calendar) ? own : others[sum % others.length]);

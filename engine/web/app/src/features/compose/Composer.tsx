@@ -12,13 +12,14 @@ import { useEffect, useRef, useState } from 'react';
 import type { ClipboardEvent, DragEvent, KeyboardEvent, RefObject } from 'react';
 import { explain, isResendAgreed, omission, recipientsError } from './checks';
 import type { Composition } from './composition';
-import { active, hasSlot, parser, returnFocus, show } from './desk';
+import { active, hasSlot, otherAuthors, parser, returnFocus, show } from './desk';
 import { cidUrl, imageUrlIn, isSignatureImage } from './draft';
 import { Editor, type EditorHandle } from './Editor';
 import { FIELDS } from './earlyText';
 import { fileOf, FilePicker, INLINE_TYPE } from './files';
 import { useFocus } from './focus';
 import { htmlToText, textToHtml } from './html';
+import { usualWidth } from './images';
 import { Attachments, Header } from './parts';
 import { SendLater } from './SendLater';
 import { getMailSettings } from './settings';
@@ -53,7 +54,7 @@ function useActions(composition: Composition, frame: RefObject<HTMLElement | nul
       }
       const isShown = isInline && composition.draft.isHtml && INLINE_TYPE.test(file.type);
       const { cid } = composition.attach(file, isShown);
-      if (cid) editor.current?.insertImage(cidUrl(cid), file.name);
+      if (cid) editor.current?.insertImage(cidUrl(cid), file.name, usualWidth(file));
     }
   };
 
@@ -243,6 +244,19 @@ function Problem({ composition, notice }: { composition: Composition; notice?: s
   );
 }
 
+/** Says that somebody else who writes from the mailbox is answering too. */
+function OtherDrafts({ composition }: { composition: Composition }) {
+  const [t, f] = [useT(), useFormat()];
+  const authors = otherAuthors.get(composition) ?? [];
+  const known = authors.filter(Boolean);
+  if (authors.length === 0) return null;
+  return (
+    <Alert tone="warning">
+      {t('compose-other-drafts', { count: known.length, list: f.list(known) })}
+    </Alert>
+  );
+}
+
 export function Composer(props: { composition: Composition; isInline: boolean }) {
   const { composition, isInline } = props;
   const [t, frame] = [useT(), useRef<HTMLDivElement>(null)];
@@ -322,6 +336,7 @@ export function Composer(props: { composition: Composition; isInline: boolean })
         )}
         <IconButton icon={X} label={t('compose-close')} onPress={leave} />
       </div>
+      <OtherDrafts composition={composition} />
       <Problem composition={composition} notice={actions.notice} />
       <p className="sr-only" role="status">
         {phase === 'sending' ? t('compose-sending') : conflict && t('compose-conflict')}

@@ -3,45 +3,25 @@
 import { originalUrl } from '@/features/mail/sanitize';
 import { useT } from '@/i18n';
 import { Alert, Button, Dialog, Form, IconButton, TextField, useForm } from '@/ui';
-import {
-  Ban,
-  Baseline,
-  Bold,
-  ImagePlus,
-  Italic,
-  Link2,
-  List,
-  ListOrdered,
-  Quote,
-} from 'lucide-react';
-import { RemoveFormatting, Strikethrough, Underline, X, type LucideIcon } from 'lucide-react';
-import {
-  useEffect,
-  useImperativeHandle,
-  useLayoutEffect,
-  useReducer,
-  useRef,
-  useState,
-} from 'react';
-import type { KeyboardEvent, ReactNode, Ref } from 'react';
+import { X } from 'lucide-react';
+import { useImperativeHandle, useLayoutEffect, useRef, useState } from 'react';
+import type { MouseEvent, ReactNode, Ref } from 'react';
 import type Squire from 'squire-rte';
 import './editor.css';
 import { toFragment } from './fragment';
 import { isSendable, toOutgoing } from './html';
+import { fitWhenLoaded, setWidth } from './images';
 import { StrictSquire } from './squire';
 import type { ImageSource } from './styles';
+import { ImageSizes, Toolbar } from './Toolbar';
 
 /** Further `data:` images of a quote are sent as they came. */
 const DATA_IMAGES_MAX = 50;
-/** The colours of text, which are sent as they are. Each is legible on white. */
-const COLORS = {
-  ...{ grey: '#667085', red: '#c62828', orange: '#b45309', green: '#15803d' },
-  ...{ teal: '#0f766e', blue: '#1d4ed8', purple: '#7e22ce', pink: '#be185d' },
-};
 
 export interface EditorHandle {
   focus: () => void;
-  insertImage: (url: string, name: string, width?: number) => void;
+  /** The image is there at once, even if its width follows. */
+  insertImage: (url: string, name: string, width: number | Promise<number | undefined>) => void;
   insertHtml: (html: string) => void;
 }
 
@@ -100,130 +80,6 @@ function LinkDialog({ editor, onClose }: { editor: Squire; onClose: () => void }
   );
 }
 
-/** Moves the focus among the buttons of a row. */
-function onArrow({ key, currentTarget, target }: KeyboardEvent) {
-  const buttons = [...currentTarget.querySelectorAll('button')];
-  const step = { ArrowLeft: buttons.length - 1, ArrowRight: 1 }[key];
-  if (step) buttons[(buttons.indexOf(target as HTMLButtonElement) + step) % buttons.length].focus();
-}
-
-/** Has the focus while it is shown, and closes when the editor or anything else takes it. */
-function Palette({ editor, onClose }: { editor: Squire; onClose: () => void }) {
-  const t = useT();
-  const swatch = (label: string, color?: string) => (
-    <button
-      key={label}
-      type="button"
-      className="button ghost small icon-only"
-      title={label}
-      aria-label={label}
-      autoFocus={!color}
-      onClick={() => editor.focus().setTextColor(color ?? null)}
-    >
-      {color ? <span style={{ color }} /> : <Ban aria-hidden />}
-    </button>
-  );
-  return (
-    <div
-      className="popover editor-palette"
-      role="group"
-      aria-label={t('compose-color')}
-      onMouseDown={(event) => event.preventDefault()}
-      onBlur={({ currentTarget, relatedTarget }) =>
-        currentTarget.contains(relatedTarget) || onClose()
-      }
-      onKeyDown={(event) => {
-        event.stopPropagation();
-        if (event.key === 'Escape') (event.preventDefault(), editor.focus());
-        else onArrow(event);
-      }}
-    >
-      {swatch(t('compose-color-none'))}
-      {Object.entries(COLORS).map(([name, color]) =>
-        swatch(t(`mail-settings-color-${name}`), color),
-      )}
-    </div>
-  );
-}
-
-type Tool = [label: string, icon: LucideIcon, run: (() => unknown) | undefined, isOn?: boolean];
-
-function Toolbar(props: { editor: Squire; onLink: () => void; onImage?: () => void }) {
-  const { editor } = props;
-  const t = useT();
-  const [current, setCurrent] = useState(0);
-  const [hasPalette, setPalette] = useState(false);
-  const [, update] = useReducer((count: number) => count + 1, 0);
-  useEffect(() => {
-    editor.addEventListener('pathChange', update);
-    return () => void editor.removeEventListener('pathChange', update);
-  }, [editor]);
-  const toggle = (
-    label: string,
-    icon: LucideIcon,
-    tag: string,
-    on: Command,
-    off: Command,
-  ): Tool => {
-    const isOn = editor.hasFormat(tag);
-    return [label, icon, () => editor[isOn ? off : on](), isOn];
-  };
-  const tools: Tool[] = [
-    toggle(t('compose-bold'), Bold, 'B', 'bold', 'removeBold'),
-    toggle(t('compose-italic'), Italic, 'I', 'italic', 'removeItalic'),
-    toggle(t('compose-underline'), Underline, 'U', 'underline', 'removeUnderline'),
-    toggle(t('compose-strike'), Strikethrough, 'S', 'strikethrough', 'removeStrikethrough'),
-    [
-      t('compose-color'),
-      Baseline,
-      () => (hasPalette ? editor.focus() : setPalette(true)),
-      hasPalette,
-    ],
-    toggle(t('compose-bullets'), List, 'UL', 'makeUnorderedList', 'removeList'),
-    toggle(t('compose-numbers'), ListOrdered, 'OL', 'makeOrderedList', 'removeList'),
-    toggle(t('compose-quote'), Quote, 'BLOCKQUOTE', 'increaseQuoteLevel', 'decreaseQuoteLevel'),
-    [t('compose-link'), Link2, props.onLink],
-    [t('compose-image'), ImagePlus, props.onImage],
-    [t('compose-clear'), RemoveFormatting, () => editor.removeAllFormatting()],
-  ];
-  const shown = tools.filter(([, , run]) => run);
-  return (
-    <div
-      className="editor-tools"
-      role="toolbar"
-      aria-label={t('compose-format')}
-      onKeyDown={onArrow}
-    >
-      {shown.map(([label, Icon, run, isOn], index) => (
-        <button
-          key={label}
-          type="button"
-          className="button ghost small icon-only"
-          title={label}
-          aria-label={label}
-          aria-pressed={isOn}
-          tabIndex={index === current ? 0 : -1}
-          onFocus={() => setCurrent(index)}
-          onMouseDown={(event) => event.preventDefault()}
-          onClick={() => (run?.(), update())}
-        >
-          <Icon aria-hidden />
-        </button>
-      ))}
-      {hasPalette && <Palette editor={editor} onClose={() => setPalette(false)} />}
-    </div>
-  );
-}
-
-type Command =
-  | 'bold'
-  | 'italic'
-  | 'underline'
-  | 'strikethrough'
-  | `remove${'Bold' | 'Italic' | 'Underline' | 'Strikethrough' | 'List'}`
-  | `make${'Unordered' | 'Ordered'}List`
-  | `${'increase' | 'decrease'}QuoteLevel`;
-
 function showImages(root: HTMLElement, imageUrl: EditorProps['imageUrl']) {
   for (const image of root.querySelectorAll('img')) {
     const url = imageUrl?.(image.dataset.src ?? '');
@@ -254,6 +110,7 @@ function pasted(html: string, { view, imageUrl, onImageData }: EditorProps) {
   // The reader shows a remote image from a `blob:` URL, which would not pass the sanitizer.
   const source = html.replace(/blob:https?:[^#"\s]{1,300}#(?=http)/g, 'data:image/remote,#');
   const fragment = toFragment(view, source, (url) => usable(originalUrl(url)) || void lost++);
+  fragment.querySelectorAll('img').forEach(fitWhenLoaded);
   return { fragment, lost };
 }
 
@@ -336,11 +193,20 @@ export function Editor(props: EditorProps) {
     insertImage(url, name, width) {
       const image = document.createElement('img');
       [image.dataset.src, image.alt, image.style.maxWidth] = [url, name, '100%'];
-      if (width) image.width = width;
+      void Promise.resolve(width).then((pixels) => {
+        if (pixels && !image.hasAttribute('width')) setWidth(image, pixels);
+      });
       editor?.saveUndoState().insertElement(image);
     },
   }));
 
+  // A browser puts the caret beside an image that is clicked, on either side.
+  const selectImage = ({ target }: MouseEvent) => {
+    if (!(target instanceof HTMLImageElement)) return;
+    const range = new Range();
+    range.selectNode(target);
+    editor?.select(range);
+  };
   const endLinking = () => {
     setLinking(false);
     requestAnimationFrame(() => editor?.focus());
@@ -354,7 +220,9 @@ export function Editor(props: EditorProps) {
         aria-multiline
         aria-label={label}
         tabIndex={0}
+        onClick={selectImage}
       />
+      {editor && <ImageSizes editor={editor} />}
       <LostImages count={lostImages} onClose={() => (setLostImages(0), editor?.focus())} />
       {children}
       {editor && (

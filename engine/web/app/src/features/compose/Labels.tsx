@@ -1,6 +1,6 @@
 // The labels: keywords of emails, to which the settings give a name and a colour.
 
-import { useT } from '@/i18n';
+import { fold, useT } from '@/i18n';
 import { randomId } from '@/random';
 import { Button, Card, Dialog, Form, IconButton, TextField, toast, useForm } from '@/ui';
 import { Pencil, Plus, Tag, Trash2 } from 'lucide-react';
@@ -11,8 +11,9 @@ const NAME_MAX = 40;
 
 /** A keyword that other mail programs can show. It stays when the label is renamed. */
 function keywordFor(name: string, labels: Label[]) {
-  const plain = name.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase();
-  const word = plain.replace(/[^a-z\d]+/g, '_').replace(/^_|_$/g, '');
+  const word = fold(name)
+    .replace(/[^a-z\d]+/g, '_')
+    .replace(/^_|_$/g, '');
   const isFree = word && !labels.some(({ keyword }) => keyword === word);
   return isFree ? word : `${word || 'label'}_${randomId().slice(0, 6)}`;
 }

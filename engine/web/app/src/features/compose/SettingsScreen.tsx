@@ -13,6 +13,7 @@ import { getMailSettings, saveMailSettings, useMailSettingsQuery } from './setti
 import type { MailSettings } from './settings';
 
 const LAYOUTS = ['right', 'below', 'off'] as const;
+const REMOTE_CHOICES = ['ask', 'contacts', 'always'] as const;
 const READ_SECONDS = [0, 2, 5, 10];
 const UNDO_SECONDS = [0, 5, 10, 20, 30];
 
@@ -110,8 +111,10 @@ function Senders({ senders }: { senders: string[] }) {
     toast(t('mail-settings-sender-removed', { name }), { undo });
   };
   return (
-    <Card title={t('mail-settings-remote')} description={t('mail-settings-remote-help')}>
-      {senders.length === 0 && <p className="muted">{t('mail-settings-no-senders')}</p>}
+    <>
+      <p className="muted">
+        {t(senders.length === 0 ? 'mail-settings-no-senders' : 'mail-settings-senders')}
+      </p>
       {senders.length > 0 && (
         <Row>
           {senders.toSorted().map((name) => (
@@ -126,6 +129,27 @@ function Senders({ senders }: { senders: string[] }) {
           ))}
         </Row>
       )}
+    </>
+  );
+}
+
+function RemoteImages({ settings }: { settings: MailSettings }) {
+  const [t, save] = [useT(), useSave()];
+  return (
+    <Card title={t('mail-settings-remote')} description={t('mail-settings-remote-help')}>
+      <Grid>
+        <Select
+          label={t('mail-settings-remote-load')}
+          help={t('mail-settings-remote-never')}
+          value={settings.remoteContent}
+          options={REMOTE_CHOICES.map((value) => ({
+            value,
+            label: t(`mail-settings-remote-${value}`),
+          }))}
+          onChange={(remoteContent) => save({ remoteContent })}
+        />
+      </Grid>
+      {settings.remoteContent !== 'always' && <Senders senders={settings.remoteContentSenders} />}
     </Card>
   );
 }
@@ -147,7 +171,7 @@ export default function SettingsScreen() {
             <Reading settings={settings} />
             <Writing settings={settings} />
             <Labels labels={settings.labels} />
-            <Senders senders={settings.remoteContentSenders} />
+            <RemoteImages settings={settings} />
           </>
         )}
       </Loaded>

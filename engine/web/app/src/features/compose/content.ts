@@ -2,7 +2,7 @@
 // that the reader shows, also for a draft in plain text.
 
 import { contentTypeOf, type Body, type Reported } from '@/features/mail/body';
-import { fileName, isImage } from '@/features/mail/message/Attachments';
+import { fileName, isImage } from '@/features/mail/message/files';
 import { unflow } from '@/features/mail/message/text';
 import { translate } from '@/i18n';
 import type { BodyPart, Email } from '@/jmap';

@@ -11,6 +11,7 @@ import { accountOf, getMailboxes, getSession, jmap, maySendFrom, sharedAccounts 
 import { createStore, forget } from '@/store';
 import { toast } from '@/ui';
 import { distinct } from './addresses';
+import { begunReplies, type Begun } from './begun';
 import { Composition, type Copy } from './composition';
 import { allRecipients, getIdentities, withIdentity, type Draft, type Identity } from './draft';
 import { FIELDS, focusBefore } from './earlyText';
@@ -43,6 +44,9 @@ export const undoables = createStore<Undoable[]>([]);
 export const identities = createStore<Identity[]>([]);
 /** The window in which HTML is parsed. It is set before the first composer opens. */
 export const parser = createStore<Window>(window);
+
+/** The authors of the other replies that had been begun when a composer opened, as in `Begun`. */
+export const otherAuthors = new WeakMap<Composition, string[]>();
 
 const openers = new WeakMap<Composition, Element | null>();
 
@@ -178,13 +182,16 @@ function composerFor(request: ComposeRequest) {
   });
 }
 
-/** Turns an open reply into the reply to all that `draft` is, and keeps its text. */
-function widenReply({ answers, to, cc }: Draft) {
+/** The open composer that a new reply joins, with its text, instead of starting afresh. */
+function begunComposer({ answers }: Draft, savedIds: string[]) {
   const reply = answers?.mode === 'reply-all' && composerFor({ ...answers, mode: 'reply' });
-  if (!reply || reply.isUntouched) return undefined;
-  const more = distinct([...to, ...cc], allRecipients(reply.draft));
-  reply.edit({ answers, cc: [...reply.draft.cc, ...more] });
-  return reply;
+  if (reply && !reply.isUntouched) return reply;
+  return compositions
+    .get()
+    .find(
+      ({ phase, draft, emailIds }) =>
+        phase === 'editing' && !draft.answers && emailIds.some((id) => savedIds.includes(id)),
+    );
 }
 
 /** Without a connection, a new message can still be written with the identities that are known. */
@@ -207,6 +214,21 @@ async function sendingAccount(request: ComposeRequest) {
   return '';
 }
 
+/** A failure must not keep the user from answering. */
+async function begunFor(request: ComposeRequest, account: string): Promise<Begun> {
+  const none = { own: [], colleagues: [] };
+  if (!('emailId' in request) || !request.mode.startsWith('reply')) return none;
+  const begun = await begunReplies(request.emailId, account).catch(() => none);
+  // A reply to the list has other recipients than the one that was begun may have.
+  return request.mode === 'reply-list' ? { ...begun, own: [] } : begun;
+}
+
+/** Adds the recipients of a reply to all. */
+function widen(reply: Composition, { answers, to, cc }: Draft) {
+  const more = distinct([...to, ...cc], allRecipients(reply.draft));
+  if (more.length > 0) reply.edit({ answers, cc: [...reply.draft.cc, ...more] });
+}
+
 export async function open(
   request: ComposeRequest,
   account: string,
@@ -225,6 +247,7 @@ export async function open(
   if (present && present.phase !== 'editing') throw new Error(translate('compose-is-leaving'));
   if (present) return show(present);
   const sender = await sendingAccount(request);
+  const searched = begunFor(request, sender);
   const [view, own, { composeHtml }] = await Promise.all([
     inertWindow(),
     currentIdentities(sender),
@@ -232,17 +255,31 @@ export async function open(
   ]);
   parser.set(view);
   loadOtherIdentities(sender);
-  const draft = await prepare(request, { view, identities: own, composeHtml, format });
+  const fresh = await prepare(request, { view, identities: own, composeHtml, format });
+  const begun = await searched;
+  const savedId = begun.own.find((emailId) => !composerFor({ mode: 'draft', emailId }));
+  const { answers, threadId } = fresh;
+  const draft = savedId ? { ...(await read(savedId)), answers, threadId } : fresh;
   const key = newKey(account);
   const release = await lock(key);
+  const isToAll = request.mode === 'reply-all';
   // A double click asks twice.
-  const twin = composerFor(request) ?? widenReply(draft);
-  if (twin) return (release?.(), show(twin));
+  const twin = composerFor(request) ?? begunComposer(fresh, begun.own);
+  if (twin) {
+    release?.();
+    if (isToAll) widen(twin, fresh);
+    return show(twin);
+  }
   for (const other of compositions.get()) {
     if (draft.threadId && other.isUntouched && hasSlot(other)) other.abandon();
   }
-  const history = { ids: request.mode === 'draft' ? [request.emailId] : [], attempts: [] };
-  const composition = add(key, { draft, history, isDirty: false }, release);
+  const openedId = request.mode === 'draft' ? request.emailId : savedId;
+  const history = { ids: openedId ? [openedId] : [], attempts: [] };
+  // Sending has removed the author's keyword, which the next version gets back.
+  const isDirty = request.mode === 'draft' && Boolean(request.cancels && sender);
+  const composition = add(key, { draft, history, isDirty }, release);
+  if (savedId && isToAll) widen(composition, fresh);
+  otherAuthors.set(composition, begun.colleagues);
   openers.set(composition, opener);
   show(composition);
 }

@@ -146,7 +146,6 @@ export function toEmail(view: Window, draft: Draft, sentAt?: Date) {
   const field = (name: RecipientField) =>
     orNull(recipients(draft, name).filter(({ email }) => /^("[^"]+"@)?[^\s<>"]+$/.test(email)));
   return {
-    keywords: { $draft: true, $seen: true },
     messageId: [draft.messageId],
     inReplyTo: orNull(draft.inReplyTo),
     references: orNull(draft.references),

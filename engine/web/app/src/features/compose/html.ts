@@ -132,8 +132,46 @@ function linesOf(parent: Element, isPre: boolean): string[] {
   return lines;
 }
 
+/** A cell with a longer line is not aligned, since its row would wrap anyway. */
+const COLUMN_MAX_CHARS = 40;
+
+/** A table with more cells and lines is written like layout, as padding would multiply its size. */
+const ALIGNED_CELLS_MAX = 2000;
+
+/** Whether a table holds data. One without borders, or around another, is taken for layout. */
+const isDataTable = (block: HTMLElement): block is HTMLTableElement =>
+  block.nodeName === 'TABLE' &&
+  Number(block.getAttribute('border')) > 0 &&
+  !block.querySelector('table') &&
+  block.querySelectorAll('td, th, br, div, p').length <= ALIGNED_CELLS_MAX;
+
+/** Writes a table in aligned columns. */
+function tableLines(table: HTMLTableElement) {
+  const rows = [...table.rows]
+    .filter((row) => !isHidden(row))
+    .map(({ cells }) => [...cells].map((cell) => (isHidden(cell) ? [] : linesOf(cell, false))));
+  const widths: number[] = [];
+  for (const [column, lines] of rows.flatMap((cells) => [...cells.entries()])) {
+    for (const { length } of lines) {
+      if (length <= COLUMN_MAX_CHARS) widths[column] = Math.max(widths[column] ?? 0, length);
+    }
+  }
+  const rowLines = (cells: string[][]) => {
+    const height = cells.reduce((most, { length }) => Math.max(most, length), 0);
+    return Array.from({ length: height }, (_, index) =>
+      cells.map((lines, column) => (lines[index] ?? '').padEnd(widths[column] ?? 0)).join(' | '),
+    );
+  };
+  const lines = rows.flatMap(rowLines).filter((line) => /[^\s|]/.test(line));
+  return [
+    ...(table.caption ? linesOf(table.caption, false) : []),
+    ...lines.map((line) => line.trimEnd()),
+  ];
+}
+
 function blockLines(block: HTMLElement, isPre: boolean): string[] {
   const tag = block.nodeName;
+  if (isDataTable(block)) return tableLines(block);
   const lines = linesOf(block, isPre || tag === 'PRE');
   if (tag === 'BLOCKQUOTE') return lines.map(quoteLine);
   if (tag === 'HR') return ['-----'];

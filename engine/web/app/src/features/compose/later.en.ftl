@@ -10,13 +10,11 @@ compose-bcc = Bcc
 compose-subject = Subject
 compose-date = Date
 compose-body = Message text
-compose-suggestions = Suggested recipients
 compose-members =
     { $count ->
         [one] { $count } address
        *[other] { $count } addresses
     }
-compose-invalid = Invalid address
 compose-minimize = Minimize
 compose-enlarge = Enlarge
 compose-shrink = Restore the size
@@ -44,6 +42,12 @@ compose-conflict = Another window or device has used this draft.
 compose-conflict-changed = This draft was also changed in another window or on another device. Both versions are kept in Drafts.
 compose-conflict-sent = This draft was already sent from another window or device. Changing it here makes a new draft.
 compose-conflict-gone = This draft was sent, replaced or deleted somewhere else. Changing it here makes a new draft.
+compose-other-drafts =
+    { $count ->
+        [0] This mailbox already has a draft of a reply to this conversation.
+        [one] { $list } has already begun a reply to this conversation.
+       *[other] { $list } have already begun replies to this conversation.
+    }
 compose-resend = Send it as a new message?
 
 ## Quotes
@@ -68,6 +72,32 @@ compose-link-url = Web or mail address
 compose-link-apply = Apply
 compose-link-remove = Remove the link
 compose-image = Insert an image
+compose-size = Text size and headings
+compose-size-small = Small
+compose-size-normal = Normal
+compose-size-large = Large
+compose-size-huge = Very large
+compose-size-h1 = Heading
+compose-size-h2 = Subheading
+compose-align = Alignment
+compose-align-left = Align left
+compose-align-center = Centre
+compose-align-right = Align right
+compose-align-justify = Justify
+compose-table = Change the table
+compose-table-insert = Insert a table
+compose-table-row-above = Add a row above
+compose-table-row-below = Add a row below
+compose-table-column-before = Add a column before
+compose-table-column-after = Add a column after
+compose-table-remove-row = Delete the row
+compose-table-remove-column = Delete the column
+compose-table-remove = Delete the table
+compose-image-size = Image size
+compose-image-small = Small
+compose-image-medium = Medium
+compose-image-large = Large
+compose-image-original = Original
 compose-clear = Remove the formatting
 compose-plain = Switch to plain text
 compose-rich = Switch to rich text
@@ -227,6 +257,12 @@ mail-settings-color-purple = Purple
 mail-settings-color-pink = Pink
 mail-settings-color-grey = Grey
 mail-settings-remote = Remote images
-mail-settings-remote-help = Remote images tell the sender when you read a message. They load unasked only for these senders.
-mail-settings-no-senders = There are none. You can add a sender from one of their messages.
+mail-settings-remote-help = Remote images tell the sender when you read a message. The server fetches them, so your IP address stays hidden.
+mail-settings-remote-load = Load remote images
+mail-settings-remote-ask = Ask each time
+mail-settings-remote-contacts = From my contacts
+mail-settings-remote-always = Always, except in Junk
+mail-settings-remote-never = Spam, and a message with a warning about its sender, always ask.
+mail-settings-senders = They also load unasked for these senders:
+mail-settings-no-senders = You can also allow a single sender, from one of their messages.
 mail-settings-sender-removed = Remote images from { $name } no longer load unasked.

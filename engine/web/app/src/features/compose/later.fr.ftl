@@ -10,13 +10,11 @@ compose-bcc = Cci
 compose-subject = Objet
 compose-date = Date
 compose-body = Texte du message
-compose-suggestions = Destinataires proposés
 compose-members =
     { $count ->
         [one] { $count } adresse
        *[other] { $count } adresses
     }
-compose-invalid = Adresse incorrecte
 compose-minimize = Réduire
 compose-enlarge = Agrandir
 compose-shrink = Rétablir la taille
@@ -37,6 +35,12 @@ compose-conflict = Une autre fenêtre ou un autre appareil a utilisé ce brouill
 compose-conflict-changed = Ce brouillon a aussi été modifié dans une autre fenêtre ou sur un autre appareil. Les deux versions sont conservées dans les brouillons.
 compose-conflict-sent = Ce brouillon a déjà été envoyé depuis une autre fenêtre ou un autre appareil. Le modifier ici crée un nouveau brouillon.
 compose-conflict-gone = Ce brouillon a été envoyé, remplacé ou supprimé ailleurs. Le modifier ici crée un nouveau brouillon.
+compose-other-drafts =
+    { $count ->
+        [0] Cette boîte contient déjà un brouillon de réponse à cette conversation.
+        [one] { $list } a déjà commencé une réponse à cette conversation.
+       *[other] { $list } ont déjà commencé une réponse à cette conversation.
+    }
 compose-resend = L’envoyer comme un nouveau message ?
 compose-discard = Supprimer le brouillon
 compose-discard-title = Supprimer ce brouillon ?
@@ -68,6 +72,32 @@ compose-link-url = Adresse web ou électronique
 compose-link-apply = Appliquer
 compose-link-remove = Retirer le lien
 compose-image = Insérer une image
+compose-size = Taille du texte et titres
+compose-size-small = Petit
+compose-size-normal = Normal
+compose-size-large = Grand
+compose-size-huge = Très grand
+compose-size-h1 = Titre
+compose-size-h2 = Sous-titre
+compose-align = Alignement
+compose-align-left = Aligner à gauche
+compose-align-center = Centrer
+compose-align-right = Aligner à droite
+compose-align-justify = Justifier
+compose-table = Modifier le tableau
+compose-table-insert = Insérer un tableau
+compose-table-row-above = Ajouter une ligne au-dessus
+compose-table-row-below = Ajouter une ligne en dessous
+compose-table-column-before = Ajouter une colonne avant
+compose-table-column-after = Ajouter une colonne après
+compose-table-remove-row = Supprimer la ligne
+compose-table-remove-column = Supprimer la colonne
+compose-table-remove = Supprimer le tableau
+compose-image-size = Taille de l’image
+compose-image-small = Petite
+compose-image-medium = Moyenne
+compose-image-large = Grande
+compose-image-original = D’origine
 compose-clear = Effacer la mise en forme
 compose-plain = Passer en texte brut
 compose-rich = Passer en texte enrichi
@@ -227,6 +257,12 @@ mail-settings-color-purple = Violet
 mail-settings-color-pink = Rose
 mail-settings-color-grey = Gris
 mail-settings-remote = Images distantes
-mail-settings-remote-help = Les images distantes indiquent à l’expéditeur quand vous lisez un message. Elles ne se chargent d’office que pour ces expéditeurs.
-mail-settings-no-senders = Il n’y en a aucun. Vous pouvez ajouter un expéditeur depuis un de ses messages.
+mail-settings-remote-help = Les images distantes indiquent à l’expéditeur quand vous lisez un message. Le serveur les récupère, si bien que votre adresse IP reste cachée.
+mail-settings-remote-load = Charger les images distantes
+mail-settings-remote-ask = Demander à chaque fois
+mail-settings-remote-contacts = De mes contacts
+mail-settings-remote-always = Toujours, sauf dans les indésirables
+mail-settings-remote-never = Pour un spam ou un message dont l’expéditeur fait l’objet d’une alerte, la question est toujours posée.
+mail-settings-senders = Elles se chargent aussi d’office pour ces expéditeurs :
+mail-settings-no-senders = Vous pouvez aussi autoriser un expéditeur depuis un de ses messages.
 mail-settings-sender-removed = Les images distantes de { $name } ne se chargent plus d’office.

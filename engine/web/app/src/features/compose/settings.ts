@@ -37,6 +37,8 @@ export interface MailSettings {
   /** Null if opening a message never marks it as read. */
   markReadSeconds: number | null;
   undoSeconds: number;
+  /** For which mail remote images load unasked, besides that of `remoteContentSenders`. */
+  remoteContent: 'ask' | 'contacts' | 'always';
   /** Addresses in lower case. */
   remoteContentSenders: string[];
   labels: Label[];
@@ -63,6 +65,7 @@ const DEFAULTS: MailSettings = {
   conversations: true,
   markReadSeconds: 0,
   undoSeconds: 10,
+  remoteContent: 'ask',
   remoteContentSenders: [],
   labels: [],
   savedSearches: [],

@@ -3,6 +3,14 @@
 import Squire from 'squire-rte';
 import { BLOCK, COLOR_CLASS, keepSpaces } from './fragment';
 import { renameAttributes, toOutgoing } from './html';
+import { clearCells, onTableKey } from './tableKeys';
+import { cellOf } from './tables';
+
+/** Marks a span that only gives its text a size. Squire gives it to such a span when it loads one. */
+const SIZE_CLASS = 'size';
+/** Mail programs differ in how they show a heading, so each has its own styles. */
+export const HEADINGS = { h1: '24px', h2: '18px' };
+export type Heading = keyof typeof HEADINGS;
 
 const hasText = (node: Node) => /[^ \t\r\n]/.test(node.textContent ?? '');
 
@@ -81,11 +89,141 @@ export class StrictSquire extends Squire {
       fragment.prepend(this.createDefaultBlock());
   }
 
-  setTextColor(color: string | null) {
-    const any = { tag: 'SPAN', attributes: { class: COLOR_CLASS } };
-    const attributes = { ...any.attributes, 'data-style': `color: ${color}` };
-    this.changeFormat(color ? { ...any, attributes } : null, any);
+  /** Gives the selection a span of a class with a style, in place of any other of that class. */
+  private setSpan(className: string, style: string | null) {
+    const any = { tag: 'SPAN', attributes: { class: className } };
+    const attributes = { ...any.attributes, 'data-style': style ?? '' };
+    this.changeFormat(style ? { ...any, attributes } : null, any);
     return this.applyStyles();
+  }
+
+  setTextColor(color: string | null) {
+    return this.setSpan(COLOR_CLASS, color && `color: ${color}`);
+  }
+
+  setFontSize(size: string | null) {
+    return this.setSpan(SIZE_CLASS, size && `font-size: ${size}`);
+  }
+
+  /** Squire would add a class, which means nothing to the recipient. */
+  setTextAlignment(alignment: string) {
+    const align = (block: HTMLElement) => {
+      block.removeAttribute('align');
+      block.style.textAlign = alignment;
+    };
+    return this.forEachBlock(align, true).focus();
+  }
+
+  /** The lines that the selection touches. */
+  selectedBlocks() {
+    const blocks: HTMLElement[] = [];
+    this.forEachBlock((block) => void blocks.push(block), false);
+    return blocks;
+  }
+
+  /** Makes headings of the selected lines, or without a tag makes plain lines of the headings. */
+  setHeading(tag?: Heading): Squire {
+    const blocks = this.selectedBlocks().filter((block) => tag || /^H\d$/.test(block.nodeName));
+    if (blocks.length === 0) return this.focus();
+    this.saveUndoState();
+    // A range does not follow the nodes that are moved.
+    let { startContainer, endContainer } = this.getSelection();
+    const { startOffset, endOffset } = this.getSelection();
+    for (const block of blocks) {
+      const line = document.createElement(tag ?? 'div');
+      if (tag)
+        line.style.cssText = `margin: 12px 0 6px; font-size: ${HEADINGS[tag]}; font-weight: bold`;
+      line.style.textAlign = block.style.textAlign;
+      if (block.dir) line.dir = block.dir;
+      line.append(...block.childNodes);
+      // An item of a list and a cell must stay what they are.
+      if (/^(DIV|P|H\d)$/.test(block.nodeName) && !block.className) block.replaceWith(line);
+      else block.append(line);
+      if (startContainer === block) startContainer = line;
+      if (endContainer === block) endContainer = line;
+    }
+    const range = new Range();
+    range.setStart(startContainer, startOffset);
+    range.setEnd(endContainer, endOffset);
+    return this.select(range);
+  }
+
+  /** Selects a range after the content was changed from outside of Squire. */
+  select(range: Range) {
+    this._docWasChanged();
+    this.focus().setSelection(range);
+    this._updatePath(range, true);
+    return this;
+  }
+
+  /** Puts the caret at the start or the end of an element's text. */
+  placeCaret(element: Element, isAtEnd = false) {
+    let node: Node = element;
+    while (node.hasChildNodes()) node = (isAtEnd ? node.lastChild : node.firstChild) as Node;
+    const range = new Range();
+    if (node instanceof Text || node === element) range.selectNodeContents(node);
+    else range.selectNode(node);
+    range.collapse(!isAtEnd || node.nodeName === 'BR');
+    return this.select(range);
+  }
+
+  /** The cell of a table in which the selection begins. */
+  get cell() {
+    return cellOf(this.getSelection().startContainer, this.getRoot());
+  }
+
+  /** A pasted cell may hold bare text, whereas the text of a root must be in lines. */
+  private ensureLine(cell: HTMLElement) {
+    if ([...cell.children].some(({ nodeName }) => BLOCK.test(nodeName))) return;
+    const range = this.getSelection();
+    this._saveRangeToBookmark(range);
+    const line = document.createElement('div');
+    line.append(...cell.childNodes);
+    cell.append(line);
+    this.select(this._getRangeAndRemoveBookmark() ?? range);
+  }
+
+  /** Runs a command that splits or joins blocks up to the root, with the cell of the selection as root. */
+  private withinCell(command: () => unknown) {
+    const [root, { cell }] = [this._root, this];
+    if (cell?.contains(this.getSelection().endContainer)) {
+      this.ensureLine(cell);
+      // The command then finds the state saved, and does not record the cell as the whole text.
+      this.saveUndoState();
+      this._root = cell;
+    }
+    try {
+      command();
+    } finally {
+      this._root = root;
+    }
+    return this;
+  }
+
+  modifyBlocks(modify: (fragment: DocumentFragment) => Node, range?: Range) {
+    const { cell } = this;
+    // A list or a quote cannot span cells.
+    if (cell !== cellOf(this.getSelection().endContainer, this.getRoot())) return this;
+    return this.withinCell(() => super.modifyBlocks(modify, range));
+  }
+
+  insertHTML(html: string, isPaste?: boolean) {
+    clearCells(this);
+    return this.withinCell(() => super.insertHTML(html, isPaste));
+  }
+
+  removeAllFormatting(range?: Range): Squire {
+    this.withinCell(() => super.removeAllFormatting(range));
+    return this.getSelection().collapsed ? this : this.setHeading();
+  }
+
+  handleEvent(event: Event) {
+    if (!(event instanceof KeyboardEvent && event.type === 'keydown'))
+      return super.handleEvent(event);
+    onTableKey(this, event);
+    const deletes = /^(Backspace|Delete)$/.test(event.key) && !event.isComposing;
+    if (deletes && !event.defaultPrevented) this.withinCell(() => super.handleEvent(event));
+    else super.handleEvent(event);
   }
 
   /** The content, as it is sent. */

@@ -9,6 +9,7 @@
 
 import { accountOf, checked, jmap, JmapError, mailboxByRole, ref, request } from '@/jmap';
 import type { BodyPart, Call, Email, GetResponse, SetResponse } from '@/jmap';
+import { authorKeyword } from './authors';
 import { allRecipients, type Draft } from './draft';
 import { draftIdOf } from './messageIds';
 import type { Submission } from './submission';
@@ -98,9 +99,21 @@ export const findVersions = async (draft: Draft, history: History) =>
 
 /** Creates a version. Returns its ID, its attachments, and all other versions. */
 export async function createVersion(email: object, draft: Draft, history: History) {
+  if (!accountOf(draft.identityId)) return createWith({}, email, draft, history);
+  try {
+    return await createWith({ [authorKeyword()]: true }, email, draft, history);
+  } catch (error) {
+    // The text matters more than the name of its author.
+    if (!(error instanceof JmapError && error.type === 'tooManyKeywords')) throw error;
+    return createWith({}, email, draft, history);
+  }
+}
+
+async function createWith(author: object, email: object, draft: Draft, history: History) {
   const drafts = await folderOf(draft, 'drafts');
+  const keywords = { $draft: true, $seen: true, ...author };
   const calls: Call[] = [
-    ['Email/set', { create: { draft: { ...email, mailboxIds: { [drafts.id]: true } } } }],
+    ['Email/set', { create: { draft: { ...email, keywords, mailboxIds: { [drafts.id]: true } } } }],
     ['Email/get', { ids: ['#draft'], properties: ['attachments'] }],
   ];
   const { results, survey } = await surveyAfter(calls, draft, history);
@@ -153,7 +166,11 @@ export async function submit(draft: Draft, { emailId, hold }: Sending) {
     rcptTo: allRecipients(draft).map(({ email }) => ({ email })),
   };
   const send = { emailId, identityId: draft.identityId, envelope, idempotencyKey: emailId };
-  const filed = { mailboxIds: { [sent.id]: true }, 'keywords/$draft': null };
+  const filed = {
+    mailboxIds: { [sent.id]: true },
+    'keywords/$draft': null,
+    ...(accountOf(emailId) && { [`keywords/${authorKeyword()}`]: null }),
+  };
   const results = await request([
     ['EmailSubmission/set', { create: { send }, onSuccessUpdateEmail: { '#send': filed } }],
   ]);

@@ -1,6 +1,6 @@
 import { useGet } from '@/api';
 import { useSearchParams } from '@/app';
-import { useT } from '@/i18n';
+import { fold, useT } from '@/i18n';
 import {
   Badge,
   Button,
@@ -29,8 +29,8 @@ const FILTERS: Record<string, (setting: Setting) => boolean> = {
 };
 
 function matches({ key, description }: Setting, search: string) {
-  const text = `${key} ${description}`.toLowerCase();
-  const words = search.toLowerCase().split(/\s+/);
+  const text = fold(`${key} ${description}`);
+  const words = fold(search).split(/\s+/);
   return words.every((word) => text.includes(word));
 }
 

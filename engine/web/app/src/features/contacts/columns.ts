@@ -1,7 +1,7 @@
 // Guesses the meaning of the columns of a CSV file. The headings of Outlook, Google and Thunderbird
 // are known in English and French. The user corrects the rest.
 
-import { simplify } from './model';
+import { fold } from '@/i18n';
 import { entries } from './vcard';
 
 /** The headings of each field, after `keyOf`. The first match counts. */
@@ -63,7 +63,7 @@ export interface Mapping {
 
 export const SHORT_DATE = /^(\d\d?)[/.-](\d\d?)[/.-](\d{4}|\d\d)(?: [\d:]+)?$/;
 export const keyOf = (heading: string) =>
-  simplify(heading)
+  fold(heading)
     .replace(/[\s_]+/g, ' ')
     .trim();
 export const isEmail = (text: string) => /^[^\s@]+@[^\s@]+$/.test(text);

@@ -1,5 +1,6 @@
 // Contacts and groups, as the list, the search and the completion of recipients need them.
 
+import { fold } from '@/i18n';
 import { sharerOf, type Collection, type Stored } from '@/dav/client';
 import { textOf, type Component } from '@/dav/lines';
 import * as V from './vcard';
@@ -11,7 +12,7 @@ export interface Contact extends Stored {
   uid: string;
   name: string;
   emails: string[];
-  /** All that a search looks through, after `simplify`. */
+  /** All that a search looks through, after `fold`. */
   words: string;
 }
 
@@ -41,10 +42,6 @@ const SYSTEM_CATEGORIES = ['myContacts', 'starred'];
 const collator = new Intl.Collator(undefined, { sensitivity: 'base', numeric: true });
 const byName = (a: { name: string }, b: { name: string }) => collator.compare(a.name, b.name);
 
-/** Lower case without accents. */
-export const simplify = (text: string) =>
-  text.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase();
-
 export function toContact(stored: Stored, book: string): Contact | undefined {
   const [card] = V.parseCards(stored.text);
   if (!card) return undefined;
@@ -54,7 +51,7 @@ export function toContact(stored: Stored, book: string): Contact | undefined {
   return {
     ...{ ...stored, card, book, uid: V.uidOf(card), name: V.displayName(card) },
     emails: V.readList(card, 'emails').map(({ parts }) => parts[0]),
-    words: simplify(values.join(' ')),
+    words: fold(values.join(' ')),
   };
 }
 
@@ -103,14 +100,14 @@ export function organize(books: Collection[], cards: Contact[]): Books {
 }
 
 export function search(contacts: Contact[], text: string) {
-  const terms = simplify(text).split(/\s+/);
+  const terms = fold(text).split(/\s+/);
   return contacts.filter(({ words }) => terms.every((term) => words.includes(term)));
 }
 
 /** The sets of the user's own contacts that share an address or a name. */
 export function duplicates(contacts: Contact[]): Contact[][] {
   const sets = new Map<string, Contact[]>();
-  const keysOf = ({ name, emails }: Contact) => [name, ...emails].filter(Boolean).map(simplify);
+  const keysOf = ({ name, emails }: Contact) => [name, ...emails].filter(Boolean).map(fold);
   for (const contact of contacts.filter(isPersonal)) {
     const joined = [...new Set(keysOf(contact).flatMap((key) => sets.get(key) ?? [])), contact];
     for (const key of joined.flatMap(keysOf)) sets.set(key, joined);
@@ -138,10 +135,10 @@ export const addressesOf = (contacts: Contact[]) =>
 
 /** The recipients with a word that begins with each word of `text`. No address comes twice. */
 export function suggest({ contacts, groups }: Books, text: string, limit: number): Suggestion[] {
-  const terms = simplify(text).split(/\s+/).filter(Boolean);
+  const terms = fold(text).split(/\s+/).filter(Boolean);
   if (terms.length === 0) return [];
   const matches = (...texts: string[]) => {
-    const whole = simplify(texts.join(' '));
+    const whole = fold(texts.join(' '));
     const words = [...whole.split(' '), ...whole.split(/[^\p{L}\p{N}]+/u), ...whole.split('@')];
     return terms.every((term) => words.some((word) => word.startsWith(term)));
   };

@@ -1,10 +1,17 @@
+import { queryClient } from '@/api';
 import { commit, creation, update } from '@/dav/client';
 import { serialize } from '@/dav/lines';
 import { loadAllMessages, translate } from '@/i18n';
 import { toast } from '@/ui';
-import { currentBooks } from './books';
+import { booksQuery, currentBooks } from './books';
 import { hasEmail, isPersonal } from './model';
 import { cardFor } from './vcard';
+
+/** Whether an address is in an address book. One that was merely written to does not count. */
+export async function isContact(email: string) {
+  const { contacts } = await queryClient.fetchQuery(booksQuery);
+  return contacts.some((contact) => contact.book !== 'collected' && hasEmail(contact, email));
+}
 
 /** Adds a correspondent to the default address book, in place of a collected entry. */
 export async function addSender(sender: { name?: string | null; email: string }) {

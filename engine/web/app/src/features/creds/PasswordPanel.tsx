@@ -1,6 +1,6 @@
 // What an administrator sees of the credentials of an account.
 
-import { api, call, useGet } from '@/api';
+import { api, call } from '@/api';
 import { LdapPassword } from '@/features/ldap/Account';
 import { useFormat, useT } from '@/i18n';
 import {
@@ -23,7 +23,15 @@ import {
 } from '@/ui';
 import { KeyRound, Send, ShieldAlert } from 'lucide-react';
 import { useState, type ComponentProps } from 'react';
-import { date, of, PASSWORD_ERRORS, type AccountProps, type StatusProps } from './fields';
+import {
+  date,
+  of,
+  PASSWORD_ERRORS,
+  type AccountProps,
+  type Status,
+  type StatusProps,
+} from './fields';
+import { InviteAgain, LinkProblem, useCredentials } from './LinkMail';
 import { OnboardingFields, onboardingInitial, OnboardingOutcome } from './Onboarding';
 import { TakeBack } from './TakeBack';
 
@@ -145,6 +153,11 @@ function Revocable(props: {
   );
 }
 
+function invitationText({ sent_to, delivery }: NonNullable<Status['invitation']>) {
+  if (!sent_to) return 'creds-invited';
+  return delivery?.state === 'sent' ? 'creds-invited-by-mail' : 'creds-invited-for';
+}
+
 function Facts({ account, status }: StatusProps) {
   const [t, f] = [useT(), useFormat()];
   const { invitation, recovery_address: recovery } = status;
@@ -152,7 +165,7 @@ function Facts({ account, status }: StatusProps) {
   const invited = invitation && (
     <Revocable
       name="invitation"
-      text={t(invitation.sent_to ? 'creds-invited-by-mail' : 'creds-invited', {
+      text={t(invitationText(invitation), {
         address: invitation.sent_to ?? '',
         date: f.date(new Date(invitation.expires_ms)),
       })}
@@ -210,7 +223,7 @@ function Facts({ account, status }: StatusProps) {
 
 export default function PasswordPanel({ account }: AccountProps) {
   const t = useT();
-  const query = useGet('/accounts/{account}/credentials', of(account));
+  const query = useCredentials(account);
   const [open, setOpen] = useState<'password' | 'settings' | 'take-back'>();
   const close = () => setOpen(undefined);
   const actions = (
@@ -236,6 +249,12 @@ export default function PasswordPanel({ account }: AccountProps) {
         {(status) => (
           <>
             {status.ldap && <LdapPassword account={account} state={status.ldap} />}
+            <LinkProblem
+              link={status.invitation}
+              kind="invitation"
+              action={<InviteAgain account={account} />}
+            />
+            <LinkProblem link={status.password_reset} kind="reset" />
             <Facts account={account} status={status} />
             {status.password_ms !== null && (
               <Switch

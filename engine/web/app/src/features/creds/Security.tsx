@@ -1,4 +1,3 @@
-import { useGet } from '@/api';
 import { useAccess, useAccount, useIsOwner } from '@/app';
 import { BindingCard } from '@/features/oidc/BindingCard';
 import HistoryPanel from '@/features/session/HistoryPanel';
@@ -7,14 +6,15 @@ import TokensPanel from '@/features/session/TokensPanel';
 import { useT } from '@/i18n';
 import { Alert, Button, Loaded, Page, Stack, Tabs } from '@/ui';
 import { AppPasswords } from './AppPasswords';
-import { of, type AccountProps } from './fields';
+import type { AccountProps } from './fields';
 import { PasskeysCard } from './Passkeys';
+import { useCredentials } from './LinkMail';
 import PasswordPanel from './PasswordPanel';
 import { PasswordCard, RecoveryCard, SecondFactorCard } from './SignInCards';
 
 function OwnSignIn({ account }: AccountProps) {
   const [t, access] = [useT(), useAccess()];
-  const query = useGet('/accounts/{account}/credentials', of(account));
+  const query = useCredentials(account);
   const show = (
     <Button small to={`${location.pathname}?tab=apps`}>
       {t('creds-app-title')}

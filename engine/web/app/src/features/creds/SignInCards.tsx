@@ -32,6 +32,7 @@ import {
   type AccountProps,
   type StatusProps,
 } from './fields';
+import { LinkProblem } from './LinkMail';
 
 /** With this many recovery codes or fewer, the card warns. */
 const FEW_CODES = 3;
@@ -227,7 +228,17 @@ export function RecoveryCard({ account, status }: StatusProps) {
           [t('creds-recovery-confirmed'), address ?? <Muted>{t('creds-recovery-none')}</Muted>],
         ]}
       />
-      {pending && (
+      <LinkProblem
+        link={pending}
+        kind="confirmation"
+        action={
+          <Button small onPress={() => setOpen('change')}>
+            {t('creds-send-again')}
+          </Button>
+        }
+      />
+      <LinkProblem link={status.password_reset} kind="reset" />
+      {pending && !pending.delivery?.problem && (
         <Alert>
           {t('creds-recovery-pending', {
             address: pending.sent_to ?? '',

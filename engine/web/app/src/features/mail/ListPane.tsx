@@ -8,16 +8,19 @@ import { Alert, Button, Empty, IconButton, LoadError, Menu, MenuItem, MenuSectio
 import { Skeleton } from '@/ui';
 import { useVirtualizer } from '@tanstack/react-virtual';
 import { AlarmClock, ArrowDownUp, BookmarkPlus, MenuIcon, RefreshCw } from 'lucide-react';
-import { LoaderCircle, Search, SquarePen, Users, X } from 'lucide-react';
+import { ListFilter, LoaderCircle, Search, SquarePen, Users, X } from 'lucide-react';
 import { useCallback, useEffect, useLayoutEffect, useRef, useState, type RefObject } from 'react';
+import type { MouseEvent } from 'react';
 import { ActionBar } from './ActionBar';
 import { start } from './actions';
 import { emailOf, generation, loadEmails, version } from './cache';
+import { FilterMenu, FilterNotice } from './FilterMenu';
 import { emptyFolder } from './folderActions';
 import { addressOf, iconOf, nameOf } from './folders';
 import { SORTS, type List } from './list';
 import { mayIn } from './rights';
 import { Row } from './Row';
+import { requestOf, RowMenu, type RowMenuRequest } from './RowMenu';
 import { OPERATORS } from './search';
 import { clearSelection, cursor, cursorIndex, followCursor, isSelected } from './selection';
 import { placeCursor, selectAll, selectedCount, selection } from './selection';
@@ -60,7 +63,7 @@ function useScrollAnchor(list: List, scroller: RefObject<HTMLElement | null>, he
   return note;
 }
 
-function Rows({ isWide }: { isWide: boolean }) {
+function Rows({ isWide, onMenu }: { isWide: boolean; onMenu: (event: MouseEvent) => void }) {
   const [t, { list, openId, isSinglePane }] = [useT(), useView()];
   const [chosen, wanted] = [selection.use(), cursor.use()];
   const scroller = useRef<HTMLDivElement>(null);
@@ -83,6 +86,7 @@ function Rows({ isWide }: { isWide: boolean }) {
   useEffect(() => list.show(first, last), [list, first, last]);
   useLayoutEffect(() => followCursor(list));
   useLayoutEffect(() => {
+    if (openIndex >= 0) list.hold(openId);
     // The user has seen the replies that joined the open conversation.
     if (openIndex >= 0 && openId === openNow()) placeCursor(list, openIndex, current !== openIndex);
   }, [openId, list.idAt(openIndex)]);
@@ -104,6 +108,7 @@ function Rows({ isWide }: { isWide: boolean }) {
       className={`wm-rows ${isWide ? 'wide' : 'narrow'}`}
       style={{ '--row': `${height}px` } as object}
       onScroll={onScroll}
+      onContextMenu={onMenu}
       role="grid"
       tabIndex={0}
       aria-label={t('wm-messages')}
@@ -128,6 +133,22 @@ function Rows({ isWide }: { isWide: boolean }) {
         })}
       </div>
     </div>
+  );
+}
+
+function RowsWithMenu({ isWide }: { isWide: boolean }) {
+  const view = useView();
+  const [menu, setMenu] = useState<RowMenuRequest>();
+  const open = (event: MouseEvent) => {
+    const request = requestOf(view, event);
+    if (request) event.preventDefault();
+    setMenu(request);
+  };
+  return (
+    <>
+      <Rows isWide={isWide} onMenu={open} />
+      {menu && <RowMenu request={menu} onClose={() => setMenu(undefined)} />}
+    </>
   );
 }
 
@@ -178,7 +199,7 @@ function Bar({ isWide, onFolders }: Props) {
   const isBin = folder?.role === 'trash' || folder?.role === 'junk';
   const { steps } = selection.use();
   const count = selectedCount(list);
-  const saved = settings.savedSearches.find(({ query }) => !account && query === params.q);
+  const saved = settings.savedSearches.find(({ query }) => query === params.q);
   const isWhole = count > 0 && count === list.count;
   // On a phone the checkbox appears only with a selection, so it must be able to extend one.
   const clears = onFolders ? isWhole || steps[0]?.kind === 'all' : count > 0;
@@ -220,12 +241,12 @@ function Bar({ isWide, onFolders }: Props) {
         />
       ) : (
         <>
-          {isBin && mayIn(folder, 'mayRemoveItems') && list.count > 0 && (
+          {isBin && !list.isFiltered && mayIn(folder, 'mayRemoveItems') && list.count > 0 && (
             <Button small variant="ghost" onPress={() => emptyFolder(folder, list.queryState)}>
               {t('wm-empty')}
             </Button>
           )}
-          {search && !saved && !account && (
+          {search && !saved && (
             <IconButton
               small={false}
               icon={BookmarkPlus}
@@ -243,6 +264,7 @@ function Bar({ isWide, onFolders }: Props) {
           ) : (
             <IconButton small={false} icon={RefreshCw} label={t('wm-refresh')} onPress={refresh} />
           )}
+          {folder && <FilterMenu />}
           <SortMenu hasRefresh={Boolean(onFolders)} />
           {onFolders && (
             <IconButton
@@ -309,7 +331,8 @@ const explained = (error: unknown) =>
     : error;
 
 function Nothing() {
-  const [t, { folder }] = [useT(), useView()];
+  const [t, { folder, list }] = [useT(), useView()];
+  if (list.isFiltered) return <Empty icon={ListFilter} title={t('wm-filter-empty')} />;
   return folder ? (
     <Empty icon={iconOf(folder)} title={t('wm-folder-empty')}>
       {folder.role === 'inbox'
@@ -326,7 +349,7 @@ function Nothing() {
 export function ListPane({ isWide, onFolders }: Props) {
   const [t, { account, list, folder, search }, at] = [useT(), useView(), generation.use()];
   version.use();
-  const invalid = search?.invalid;
+  const [invalid, failed] = [search?.invalid, list.merge?.failed ?? []];
   useEffect(() => void (invalid || list.update()), [list, at, Boolean(invalid)]);
   if (invalid) {
     return (
@@ -343,7 +366,13 @@ export function ListPane({ isWide, onFolders }: Props) {
   return (
     <>
       <Bar isWide={isWide} onFolders={onFolders} />
-      {account && <Owner />}
+      {account && folder && <Owner />}
+      {failed.length > 0 && (
+        <Alert tone="warning">
+          {t('wm-search-incomplete', { addresses: failed.map(addressOf).join(', ') })}
+        </Alert>
+      )}
+      {list.isFiltered && <FilterNotice />}
       {folder?.role === 'inbox' && !account && <Returned />}
       {(folder?.role === 'sent' || folder?.role === 'trash') && maySendFrom(account) && (
         <Scheduled key={account} account={account} />
@@ -353,7 +382,9 @@ export function ListPane({ isWide, onFolders }: Props) {
       )}
       {!list.isLoaded && !list.error && <Skeleton />}
       {list.isLoaded && list.count === 0 && <Nothing />}
-      {list.count > 0 && <Rows key={JSON.stringify([list.query, isWide])} isWide={isWide} />}
+      {list.count > 0 && (
+        <RowsWithMenu key={JSON.stringify([list.query, isWide])} isWide={isWide} />
+      )}
     </>
   );
 }

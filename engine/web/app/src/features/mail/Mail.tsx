@@ -14,18 +14,19 @@ import {
 import { windowTitle } from '@/branding';
 import { useT } from '@/i18n';
 import { accountOf, bareId, getMailboxes, jmap, knownSession, onChange } from '@/jmap';
-import { sharedAccounts, useMailboxes, type GetResponse, type Mailbox } from '@/jmap';
+import { mailboxes, sharedAccounts, useMailboxes, type GetResponse, type Mailbox } from '@/jmap';
 import { Empty, IconButton, Loaded, toast, useAria } from '@/ui';
 import { useQuery } from '@tanstack/react-query';
 import { MailOpen, Menu, Search, SlidersHorizontal, SquarePen, X } from 'lucide-react';
 import { Suspense, useEffect, useLayoutEffect, useMemo, useState } from 'react';
 import { invalidate } from './cache';
-import { addressOf, placeOf, purposeOf, treeOf } from './folders';
+import { filterNamed, FILTERS } from './filters';
+import { placeOf, treeOf } from './folders';
 import { listFor, SORTS } from './list';
 import { ListPane } from './ListPane';
 import './mail.css';
 import { mayIn } from './rights';
-import { fold, parseSearch, type Context } from './search';
+import { searchesOf, type Facts } from './searches';
 import { clearSelection, placeCursor } from './selection';
 import { useShortcuts } from './shortcuts';
 import { Sidebar } from './Sidebar';
@@ -37,23 +38,7 @@ import { ViewContext, type View } from './view';
 const Reader = preloadable(async () => ({ default: (await import('./Reader')).Reader }));
 const Dialogs = preloadable(() => import('./dialogs/Dialogs'));
 
-type Facts = Pick<Context, 'now' | 'own'>;
-
-function searchOf(text: string, folders: Mailbox[], { labels }: View['settings'], facts?: Facts) {
-  const isCalled = (wanted: string, ...names: (string | undefined)[]) =>
-    names.some((name) => name && fold(name) === fold(wanted));
-  return parseSearch(text, {
-    ...facts,
-    folder(name) {
-      const tree = treeOf(folders);
-      const exact = tree.find(({ folder, path }) => isCalled(name, path, purposeOf(folder)));
-      return (exact ?? tree.find(({ folder }) => isCalled(name, folder.name)))?.folder.id;
-    },
-    label: (name) => labels.find((label) => isCalled(name, label.name, label.keyword))?.keyword,
-  });
-}
-
-/** The account that the URL names. A search stays in that of the folder in which it began. */
+/** The account of the open email, or else that of the folder. */
 const accountIn = ({ email, folder }: View['params']) => accountOf(email || folder);
 
 /** The folder that the URL names, or else the first one, which is the inbox if there is one. */
@@ -69,19 +54,22 @@ function queryOf(
   settings: View['settings'],
   facts?: Facts,
 ) {
-  const search = params.q?.trim() ? searchOf(params.q, folders, settings, facts) : undefined;
+  const searches = params.q?.trim() ? searchesOf(params.q, settings, facts) : undefined;
+  const search = searches?.[0];
   const folder = search ? undefined : folderIn(params, folders);
   const by = SORTS.find((name) => name === params.sort?.replace('-', ''));
   const isOutgoing = folder?.role === 'sent' || folder?.role === 'drafts';
   const property = by === 'from' && isOutgoing ? 'to' : (by ?? 'receivedAt');
+  const shown = filterNamed(params.show);
   const query = {
     accountId: accountIn(params),
-    filter: search?.filter ?? { inMailbox: folder?.id },
+    filter: { inMailbox: folder?.id, ...(shown && FILTERS[shown]) },
     sort: [{ property, isAscending: by !== undefined && by === params.sort }],
     // A search lists the matching messages, and each draft is continued by itself.
     collapseThreads: settings.conversations && !search && folder?.role !== 'drafts',
   };
-  return { query, folder, search };
+  const queries = searches?.map(({ accountId, filter }) => ({ ...query, accountId, filter }));
+  return { queries: queries ?? [query], folder, search };
 }
 
 /** The user's addresses, which are read only for a search that names `me`. */
@@ -98,20 +86,21 @@ function useViewOf(folders: Mailbox[], isPhone: boolean): View {
   // A filter that followed the clock would replace the list, and with it the selection.
   const now = useMemo(() => Date.now(), [params.q]);
   const own = useOwnAddresses(false).data;
+  const [shared, allFolders] = [sharedAccounts.use(), mailboxes.use()];
   return useMemo(() => {
-    const { query, folder, search } = queryOf(params, folders, settings, { now, own });
-    const account = query.accountId;
+    const { queries, folder, search } = queryOf(params, folders, settings, { now, own });
+    const account = accountIn(params);
     // A link may name only an email, and the account must outlast its closing.
-    const place = account && { folder: folderIn(params, folders)?.id ?? '' };
+    const place = account && !search && { folder: folderIn(params, folders)?.id ?? '' };
     const go: View['go'] = (changes, replace) =>
       change({ ...place, ...changes, ...(changes.email === '' && { alone: '' }) }, replace);
     return {
       ...{ account, folders, folder, search, settings, params, go },
-      list: listFor(query, folder?.id),
+      list: listFor(queries, folder?.id),
       openId: params.email ?? '',
       isSinglePane: isPhone || settings.layout === 'off' || Boolean(params.alone && params.email),
     };
-  }, [folders, params, settings, isPhone, t, own]);
+  }, [folders, params, settings, isPhone, t, own, shared, params.q && allFolders]);
 }
 
 interface SearchBarProps {
@@ -123,7 +112,7 @@ interface SearchBarProps {
 function SearchBar({ onFolders, phone }: SearchBarProps) {
   const isShown = phone?.isShown ?? true;
   const [t, { account, params, go }] = [useT(), useView()];
-  const label = account ? t('wm-search-in', { address: addressOf(account) }) : t('wm-search');
+  const label = t('wm-search');
   const [text, setText] = useState(params.q ?? '');
   useEffect(() => setText(params.q ?? ''), [params.q, params.folder]);
   const leave = (input: Element | null) => (input as HTMLElement | null)?.blur();
@@ -252,6 +241,7 @@ function Panes({ folders }: { folders: Mailbox[] }) {
     clearSelection();
     placeCursor(list, Math.max(0, list.indexOf(openId)));
     setSearching(false);
+    return () => list.release();
   }, [list]);
   useLayoutEffect(() => {
     onScreen.view = view;
@@ -312,8 +302,8 @@ export async function prepare() {
     getMailSettings(),
     reader,
   ]);
-  const { query, folder } = queryOf(params, folders, settings);
-  if (folder) await listFor(query, folder.id).readWindow();
+  const { queries, folder } = queryOf(params, folders, settings);
+  if (folder) await listFor(queries, folder.id).readWindow();
 }
 
 /** The folders of the account that the URL names. If it is not shared, the user's own take over. */

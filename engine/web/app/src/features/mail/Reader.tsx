@@ -1,6 +1,6 @@
 // The reading pane: the conversation of the email that the URL names.
 
-import { compose, ReplySlot } from '@/features/compose';
+import { compose, isOwnDraft, ReplySlot } from '@/features/compose';
 import { useT } from '@/i18n';
 import { Button, Empty, IconButton, LoadError, Skeleton } from '@/ui';
 import {
@@ -141,8 +141,9 @@ function Conversation({ email }: { email: Summary }) {
             document.querySelector<HTMLElement>(`[data-email=${one.id}] [aria-expanded]`)?.focus(),
           );
         };
+        const draft = one.keywords.$draft && (isOwnDraft(one) ? 'own' : 'other');
         return (
-          <div key={one.id} data-email={one.id} data-draft={one.keywords.$draft}>
+          <div key={one.id} data-email={one.id} data-draft={draft}>
             <Message email={one} onToggle={members.length > 1 ? toggle : undefined} />
           </div>
         );
@@ -154,7 +155,7 @@ function Conversation({ email }: { email: Summary }) {
 }
 
 export function Reader({ isPhone }: { isPhone: boolean }) {
-  const [t, { account, openId, settings, isSinglePane }, at] = [
+  const [t, { account, openId, search, settings, isSinglePane }, at] = [
     useT(),
     useView(),
     generation.use(),
@@ -182,7 +183,7 @@ export function Reader({ isPhone }: { isPhone: boolean }) {
   return (
     <section className="wm-reader" aria-label={t('wm-reader')}>
       <Toolbar email={email} isPhone={isPhone} />
-      {account && isSinglePane && <Owner />}
+      {account && (isSinglePane || search) && <Owner />}
       <div ref={scroller} className="wm-conversation" tabIndex={-1}>
         {email === null && <Empty title={t('wm-gone')} />}
         {email !== null &&

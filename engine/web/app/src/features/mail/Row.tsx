@@ -1,15 +1,17 @@
 // One row of the list: an email, or a conversation.
 
+import { colleagueOf } from '@/features/compose';
 import { useFormat, useT } from '@/i18n';
-import { knownSession } from '@/jmap';
-import { AlarmClock, Flag, Forward, Paperclip, Reply } from 'lucide-react';
+import { accountOf, knownSession, mailboxes } from '@/jmap';
+import { AlarmClock, Flag, Forward, Paperclip, Reply, Users } from 'lucide-react';
 import { memo, type DragEvent, type MouseEvent, type PointerEvent } from 'react';
+import { viewIn } from './accounts';
 import { mark, start } from './actions';
 import { prefetchBody } from './body';
 import { emailOf, version, type Summary } from './cache';
 import { commandsFor } from './commands';
 import { displayName, shortTime, shownMembers } from './conversation';
-import { nameOf } from './folders';
+import { addressOf, nameOf } from './folders';
 import { Labels } from './Labels';
 import { may } from './rights';
 import { clearSelection, extendTo, toggleRow } from './selection';
@@ -36,8 +38,12 @@ function Marked({ html }: { html: string }) {
   });
 }
 
+/** The name of a file leaves no room for the words before a match. */
+const fromFirstMark = (html: string) =>
+  html.slice(html.lastIndexOf(' ', html.indexOf('<mark>')) + 1);
+
 function People({ email, members }: { email: Summary; members: Summary[] }) {
-  const [t, { account, folders }] = [useT(), useView()];
+  const [t, { account, folders }] = [useT(), viewIn(useView(), accountOf(email.id))];
   const own = folders.filter(({ role }) => role === 'sent' || role === 'drafts');
   const isOwn = (one: Summary) => own.some(({ id }) => one.mailboxIds[id]);
   if (isOwn(email)) {
@@ -51,6 +57,14 @@ function People({ email, members }: { email: Summary; members: Summary[] }) {
   const names = [...new Set(members.map(name))];
   const shown = names.length > NAMES_MAX ? [names[0], '…', ...names.slice(-2)] : names;
   return shown.map((one) => (names.length > 2 ? one.split(/[\s,]+/)[0] : one)).join(', ');
+}
+
+/** Says that an answer has been begun, and in a shared mailbox by whom. */
+function DraftMark({ drafts }: { drafts: Summary[] }) {
+  const [t, { folder }] = [useT(), useView()];
+  const name = drafts.map(colleagueOf).find(Boolean)?.split('@')[0];
+  if (drafts.length === 0 || (folder?.role === 'drafts' && !name)) return null;
+  return <span className="wm-draft">{name ? t('wm-draft-by', { name }) : t('wm-draft')}</span>;
 }
 
 function Marks({ email, members }: { email: Summary; members: Summary[] }) {
@@ -68,17 +82,24 @@ function Marks({ email, members }: { email: Summary; members: Summary[] }) {
 }
 
 function Content({ email, members }: { email: Summary; members: Summary[] }) {
-  const [t, f, { list, folders, search, params }] = [useT(), useFormat(), useView()];
+  const [t, f, { list, search, params }] = [useT(), useFormat(), useView()];
+  const account = accountOf(email.id);
   const [snippet, snooze] = [list.snippets.get(email.id), snoozes.use().get(email.id)];
+  const file = snippet?.attachment;
+  const passage = file?.preview ? fromFirstMark(file.preview) : snippet?.preview;
   const until = snooze && !snooze.isAwake && email.mailboxIds[snooze.mailboxId] && snooze.until;
-  const folder = search && folders.find(({ id }) => email.mailboxIds[id]);
+  const folder = search && mailboxes.get()[account]?.find(({ id }) => email.mailboxIds[id]);
+  // A draft has not been sent, so it neither counts nor makes its author a participant.
+  const sent = members.filter(({ keywords }) => !keywords.$draft);
+  const counted = sent.length > 0 ? sent : [email];
   return (
     <>
       <span className="wm-people">
         <bdi>
-          <People email={email} members={members} />
+          <People email={email} members={counted} />
         </bdi>
-        {members.length > 1 && <span className="wm-count">{members.length}</span>}
+        {counted.length > 1 && <span className="wm-count">{counted.length}</span>}
+        <DraftMark drafts={members.filter(({ keywords }) => keywords.$draft)} />
       </span>
       <span className="wm-subject">
         <bdi>
@@ -90,7 +111,13 @@ function Content({ email, members }: { email: Summary; members: Summary[] }) {
         </bdi>
       </span>
       <span className="wm-preview">
-        <bdi>{snippet?.preview ? <Marked html={snippet.preview} /> : email.preview}</bdi>
+        {file && (
+          <span className="wm-matched-file">
+            <Paperclip role="img" aria-label={t('wm-found-in-file')} />
+            <bdi>{file.name || t('wm-found-in-file')}</bdi>
+          </span>
+        )}
+        <bdi>{passage ? <Marked html={passage} /> : email.preview}</bdi>
       </span>
       <span className="wm-chips">
         {until && (
@@ -100,10 +127,18 @@ function Content({ email, members }: { email: Summary; members: Summary[] }) {
           </span>
         )}
         <Labels emails={members} />
-        {folder && <span className="wm-chip">{nameOf(folder)}</span>}
+        {search && account && (
+          <span className="wm-chip" title={addressOf(account)}>
+            <Users role="img" aria-label={t('wm-shared-by', { address: addressOf(account) })} />
+            <bdi>{addressOf(account).split('@')[0]}</bdi>
+          </span>
+        )}
+        {folder && !(account && folder.role === 'inbox') && (
+          <span className="wm-chip">{nameOf(folder)}</span>
+        )}
       </span>
       <span className="wm-when">
-        <Marks email={email} members={members} />
+        <Marks email={email} members={counted} />
         {params.sort?.endsWith('size') ? f.size(email.size ?? 0) : shortTime(f, email.receivedAt)}
       </span>
     </>

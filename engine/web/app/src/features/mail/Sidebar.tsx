@@ -144,7 +144,7 @@ function FolderItem(props: Branch & { isOpen?: boolean; onToggle: () => void }) 
     setOver(false);
     // A row that is dragged from another window must not move the previous target of this one.
     if (event.dataTransfer.getData(DRAG_TYPE) !== dragged.token) return;
-    if (target) start(() => (isCopy ? copyTo(view, target, folder) : moveTo(view, target, folder)));
+    if (target) start(() => (isCopy ? copyTo(target, folder) : moveTo(view, target, folder)));
   };
   return (
     <li
@@ -300,8 +300,8 @@ function SearchMenu({ saved }: { saved: SavedSearch }) {
 }
 
 function Searches() {
-  const [t, { account, settings, params }] = [useT(), useView()];
-  const current = account ? undefined : params.q;
+  const [t, { settings, params }] = [useT(), useView()];
+  const current = params.q;
   const entries: (SavedSearch & { icon: ReactNode; menu?: ReactNode })[] = [
     { query: 'is:flagged', name: t('wm-flagged'), icon: <Flag aria-hidden /> },
     ...settings.labels.map(({ name, color }) => ({

@@ -3,7 +3,9 @@
 import { cancelBeforeDeleting, isAnyPending } from '@/features/compose';
 import { translate } from '@/i18n';
 import { accountOf, ensureMailbox, JmapError, mailboxByRole, type Mailbox } from '@/jmap';
+import type { MailboxRole } from '@/jmap';
 import { attempt, confirm, toast, toasts } from '@/ui';
+import { byAccount, partsOf, viewIn } from './accounts';
 import { emailOf, keywordPath, type Meta, type Patch } from './cache';
 import { change, moved, type Edit } from './change';
 import { nameOf, SNOOZED } from './folders';
@@ -65,19 +67,37 @@ async function file(view: View, target: Target, ids: string[], to: Mailbox, more
 }
 
 export async function moveTo(view: View, target: Target, to: Mailbox, more?: Patch) {
-  if (accountOf(to.id) === view.account) return file(view, target, await target.ids(), to, more);
-  await (await import('./transfer')).transfer(target, to, { fromId: view.folder?.id });
+  for (const [account, part] of await partsOf(target)) {
+    if (accountOf(to.id) === account) await file(view, part, await part.ids(), to, more);
+    else await (await import('./transfer')).transfer(part, to, { fromId: view.folder?.id });
+  }
 }
 
-export async function copyTo(view: View, target: Target, to: Mailbox) {
-  if (accountOf(to.id) !== view.account) return (await import('./transfer')).transfer(target, to);
+export async function copyTo(target: Target, to: Mailbox) {
+  for (const [account, part] of await partsOf(target)) {
+    const ids = await part.ids();
+    const text = translate('wm-copied', { count: ids.length, folder: nameOf(to) });
+    if (accountOf(to.id) !== account) await (await import('./transfer')).transfer(part, to);
+    else await announce(ids, () => ({ [`mailboxIds/${to.id}`]: true }), text);
+  }
+}
+
+/** Moves each email to the folder with a role in its own account. One Undo takes all back. */
+export async function moveToRole(view: View, target: Target, role: MailboxRole) {
   const ids = await target.ids();
-  const text = translate('wm-copied', { count: ids.length, folder: nameOf(to) });
-  await announce(ids, () => ({ [`mailboxIds/${to.id}`]: true }), text);
+  const groups = byAccount(ids);
+  const folders = await Promise.all([...groups.keys()].map((one) => mailboxByRole(role, one)));
+  if (folders.length < 2) return folders[0] && file(view, target, ids, folders[0]);
+  for (const own of groups.values()) {
+    if (role === 'trash' && isAnyPending(own) && !(await cancelBeforeDeleting(own))) return;
+  }
+  target.leave(ids);
+  const idIn = Object.fromEntries(folders.map(({ id }) => [accountOf(id), id]));
+  const text = translate('wm-moved', { count: ids.length, folder: nameOf(folders[0]) });
+  await announce(ids, (email) => moved(email, undefined, idIn[accountOf(email.id)]), text);
 }
 
-export const archive = async (view: View, target: Target) =>
-  moveTo(view, target, await mailboxByRole('archive', view.account));
+export const archive = (view: View, target: Target) => moveToRole(view, target, 'archive');
 
 /** Removes emails from a folder. Those that are in no other folder are destroyed. */
 export const expunge =
@@ -104,6 +124,18 @@ async function destroy(target: Target, ids: string[], folderId?: string, isFull 
 
 /** Moves to the Trash. Deletes for good what is there already, or if the Trash is not shared. */
 export async function remove(view: View, target: Target) {
+  const parts = [...(await partsOf(target))];
+  const isMovable = ([account, { known }]: [string, Target]) => {
+    const own = viewIn(view, account);
+    const trashId = own.folders.find(({ role }) => role === 'trash')?.id ?? '';
+    const areTrashed = known.length > 0 && known.every(({ mailboxIds }) => mailboxIds[trashId]);
+    return mayFileIn(own, 'trash') && !areTrashed;
+  };
+  if (parts.length > 1 && parts.every(isMovable)) return moveToRole(view, target, 'trash');
+  for (const [account, part] of parts) await removeInAccount(viewIn(view, account), part);
+}
+
+async function removeInAccount(view: View, target: Target) {
   const [trash, ids] = await Promise.all([
     mayFileIn(view, 'trash') && mailboxByRole('trash', view.account),
     target.ids(),
@@ -126,7 +158,8 @@ export async function remove(view: View, target: Target) {
 /** The server's filter learns from the move and from the keywords (RFC 9051 §2.3.2). */
 export async function report(view: View, target: Target, isSpam: boolean) {
   const marks: Patch = { 'keywords/$junk': isSpam || null, 'keywords/$notjunk': !isSpam || null };
-  await moveTo(view, target, await mailboxByRole(isSpam ? 'junk' : 'inbox'), marks);
+  const own = (await partsOf(target)).get('');
+  if (own) await moveTo(view, own, await mailboxByRole(isSpam ? 'junk' : 'inbox'), marks);
 }
 
 export async function forgetReport(target: Target) {
@@ -144,7 +177,8 @@ export function markRead(view: View, target: Target, isRead: boolean) {
 }
 
 export async function snooze(view: View, target: Target, until: Date) {
-  const [folder, ids] = await Promise.all([ensureMailbox(SNOOZED, null), target.ids()]);
+  const [folder, all] = await Promise.all([ensureMailbox(SNOOZED, null), target.ids()]);
+  const ids = byAccount(all).get('') ?? [];
   // The times are stored first, so that no email waits without one.
   await setSnoozes(ids, folder.id, until);
   await file(view, target, ids, folder);

@@ -6,6 +6,7 @@
 
 import { readOrKept, ref, type Call, type Email, type GetResponse, type Results } from '@/jmap';
 import { createStore } from '@/store';
+import { byAccount } from './accounts';
 
 /** The most emails, and the most threads, that are kept. */
 const ENTRIES_MAX = 3000;
@@ -53,6 +54,10 @@ export const changed = () => version.set(version.get() + 1);
 export function* batches<T>(items: T[], size = BATCH) {
   for (let start = 0; start < items.length; start += size) yield items.slice(start, start + size);
 }
+
+/** Divides IDs into batches, each of one account. */
+export const accountBatches = (ids: string[]) =>
+  [...byAccount(ids).values()].flatMap((own) => [...batches(own)]);
 
 /** Splits a path into its property and its member (RFC 6901). */
 export function memberOf(path: string) {
@@ -171,7 +176,7 @@ export async function loadEmails(wanted: string[], withThreads: boolean) {
   const isMissing = (id: string) => emailOf(id) !== null && emailOf(id)?.preview === undefined;
   const threadsOf = (ids: string[]) =>
     withThreads ? [...new Set(ids.flatMap((id) => emailOf(id)?.threadId ?? []))] : [];
-  for (const ids of batches(wanted)) {
+  for (const ids of accountBatches(wanted)) {
     const [missing, known] = [ids.filter(isMissing), ids.filter((id) => !isMissing(id))];
     const oldThreads = threadsOf(known).filter((id) => isOld(threads.get(id)));
     const first = missing.length > 0 ? summaryCalls({ ids: missing }, withThreads) : [];

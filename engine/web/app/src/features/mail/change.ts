@@ -2,6 +2,7 @@
 
 import { accountOf, checked, jmap, limiter, mailboxes, reloadMailboxes, request } from '@/jmap';
 import type { GetResponse, SetResponse } from '@/jmap';
+import { byAccount } from './accounts';
 import { batches, changed, confirm, emailOf, generation, invalidate } from './cache';
 import { isKnownSince, memberOf, META, patched, unconfirmed } from './cache';
 import type { Change, Meta, Patch } from './cache';
@@ -79,15 +80,37 @@ async function send(changes: Map<string, Change>, made: string[]) {
 /** Reads the folders and keywords of emails, without the cache. */
 export async function readMeta(all: string[]) {
   const emails: Meta[] = [];
-  for (const calls of batches([...batches(all)], CALLS_MAX)) {
+  const requests = [...byAccount(all).values()].flatMap((own) => [
+    ...batches([...batches(own)], CALLS_MAX),
+  ]);
+  for (const calls of requests) {
     const results = await request(calls.map((ids) => ['Email/get', { ids, properties: META }]));
     emails.push(...calls.flatMap((_, index) => results.get<GetResponse<Meta>>(index).list));
   }
   return emails;
 }
 
-/** Edits emails of one account. Returns the function that undoes it, or throws the first refusal. */
+/** Edits emails. Returns the function that undoes it, or throws the first refusal. */
 export async function change(ids: string[], edit: Edit, options: Options = {}): Promise<Undo> {
+  const groups = [...byAccount(ids).values()];
+  if (groups.length < 2) return changeInAccount(ids, edit, options);
+  const undos: Undo[] = [];
+  let count = 0;
+  const note = (changed: number, undo: Undo) => {
+    count += changed;
+    undos.push(undo);
+  };
+  const inAccount = async (own: string[]) =>
+    note(own.length, await changeInAccount(own, edit, { ...options, onPartial: note }));
+  const results = await Promise.allSettled(groups.map(inAccount));
+  const undo = () => Promise.all(undos.map((one) => one()));
+  const refusal = results.find((result) => result.status === 'rejected');
+  if (!refusal) return undo;
+  if (count > 0) options.onPartial?.(count, undo);
+  throw refusal.reason;
+}
+
+async function changeInAccount(ids: string[], edit: Edit, options: Options): Promise<Undo> {
   const [{ assumed, onPartial }, account] = [options, accountOf(ids[0])];
   const [changes, inverses] = [new Map<string, Change>(), new Map<string, Patch>()];
   const made: string[] = [];

@@ -2,23 +2,28 @@
 
 import { compose } from '@/features/compose';
 import { translate } from '@/i18n';
-import { mailboxByRole } from '@/jmap';
+import type { MailboxRole } from '@/jmap';
 import type { MenuAction } from '@/ui';
 import { AlarmClock, Archive, Copy, Eraser, Flag, FolderInput, Inbox, Mail } from 'lucide-react';
 import { MailOpen, Paperclip, ShieldAlert, ShieldCheck, Tag, Trash2 } from 'lucide-react';
-import { archive, forgetReport, mark, markRead, moveTo, remove, report } from './actions';
+import { accountsOf, viewIn, viewOf } from './accounts';
+import { archive, forgetReport, mark, markRead, moveToRole, remove, report } from './actions';
 import { purposeOf } from './folders';
 import { may, mayFileIn } from './rights';
 import { dialog, type Target, type View } from './view';
 
 type Command = MenuAction & Required<Pick<MenuAction, 'icon'>>;
 
-export function commandsFor(view: View, target: Target) {
-  const [{ known }, isShared] = [target, Boolean(view.account)];
+export function commandsFor(shown: View, target: Target) {
+  const [view, accounts] = [viewOf(shown, target), accountsOf(shown, target)];
+  const [{ known }, isShared] = [target, accounts.some(Boolean)];
+  const lacks = (role: MailboxRole) => accounts.some((one) => !mayFileIn(viewIn(view, one), role));
   const [stays, keepsSeen, keepsKeywords] = (
     ['mayRemoveItems', 'maySetSeen', 'maySetKeywords'] as const
   ).map((right) => !may(view, right, known));
-  const isFinal = purposeOf(view.folder) === 'trash' || !mayFileIn(view, 'trash');
+  const isFinal =
+    purposeOf(view.folder) === 'trash' ||
+    accounts.every((one) => !mayFileIn(viewIn(view, one), 'trash'));
   const has = (keyword: string) => known.some(({ keywords }) => keywords[keyword]);
   const junk = view.folders.find(({ role }) => role === 'junk');
   const isJunk = known.length > 0 && known.every((one) => junk && one.mailboxIds[junk.id]);
@@ -27,17 +32,17 @@ export function commandsFor(view: View, target: Target) {
   const ask = (kind: 'move' | 'copy' | 'labels' | 'snooze') => () => dialog.set({ kind, target });
   const command = (label: string, icon: Command['icon'], onAction: () => unknown, hidden = false) =>
     ({ label, icon, onAction, hidden }) satisfies Command;
-  const toInbox = async () => moveTo(view, target, await mailboxByRole('inbox', view.account));
+  const toInbox = () => moveToRole(view, target, 'inbox');
   const forward = async () => compose({ mode: 'forward-attached', emailIds: await target.ids() });
   return {
     archive:
       place === 'archive' || place === 'trash' || place === 'snoozed'
-        ? command(translate('wm-to-inbox'), Inbox, toInbox, stays || !mayFileIn(view, 'inbox'))
+        ? command(translate('wm-to-inbox'), Inbox, toInbox, stays || lacks('inbox'))
         : command(
             translate('wm-archive'),
             Archive,
             () => archive(view, target),
-            stays || !mayFileIn(view, 'archive'),
+            stays || lacks('archive'),
           ),
     remove: command(
       translate(isFinal ? 'wm-destroy' : 'delete'),
@@ -62,7 +67,7 @@ export function commandsFor(view: View, target: Target) {
     ),
     labels: command(translate('wm-labels'), Tag, ask('labels'), keepsKeywords),
     copy: command(translate('wm-copy'), Copy, ask('copy')),
-    forward: command(translate('wm-forward-attached'), Paperclip, forward),
+    forward: command(translate('wm-forward-attached'), Paperclip, forward, accounts.length > 1),
     forget: command(
       translate('wm-forget'),
       Eraser,

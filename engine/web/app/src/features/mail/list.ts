@@ -1,8 +1,10 @@
 // The result of a query, of which only a window around the visible rows is in memory.
 
-import { jmap, readOrKept, ref, type Call, type QueryResponse } from '@/jmap';
+import { accountOf, jmap, readOrKept, ref, type Call, type QueryResponse } from '@/jmap';
 import { absorb, changed, emailOf, generation, isKnownSince, loadEmails } from './cache';
 import { membersOf, summaryCalls, version, type Summary } from './cache';
+import { reinserted } from './filters';
+import { Merge } from './merge';
 
 /** The rows of the first request, which also reads their emails. */
 const FIRST_ROWS = 30;
@@ -10,6 +12,8 @@ const FIRST_ROWS = 30;
 const MARGIN_ROWS = 150;
 /** The most rows of which a list remembers that they have left it. */
 const DEPARTED_MAX = 10_000;
+/** The most opened rows that a filtered list holds on to. */
+const HELD_MAX = 200;
 /** The most lists that are kept, so that returning to a folder is immediate. */
 const LISTS_MAX = 8;
 
@@ -29,6 +33,8 @@ interface Snippet {
   emailId: string;
   subject: string | null;
   preview: string | null;
+  /** The attached file that matches. Its name is plain text. */
+  attachment?: { name: string; preview: string | null } | null;
 }
 
 /** The rows of another reading of a list that a window lacks, although it covers their place. */
@@ -43,11 +49,17 @@ export class List {
   readonly query: Query;
   /** Undefined for a search. */
   readonly folderId?: string;
+  /** Is given for a search of several accounts. `query` is then that of the user's own. */
+  readonly merge?: Merge;
   readonly snippets = new Map<string, Snippet>();
   error: unknown;
   /** The state of the account that the rows show. */
   queryState = '';
   private departed = new Set<string>();
+  /** The keys of the rows that stay although they no longer pass the filter. */
+  private held = new Set<string>();
+  /** The rows of the window that are there only because they are held. */
+  private extra: string[] = [];
   /** Undefined while a search has not been counted. */
   private total?: number;
   private window = { start: 0, ids: [] as string[], isLast: false, generation: -1 };
@@ -56,8 +68,9 @@ export class List {
   private state: 'idle' | 'busy' | 'outdated' = 'idle';
   private isCounting = false;
 
-  constructor(query: Query, folderId?: string) {
-    [this.query, this.folderId] = [query, folderId];
+  constructor(queries: Query[], folderId?: string) {
+    [this.query, this.folderId] = [queries[0], folderId];
+    if (queries.length > 1) this.merge = new Merge(queries);
   }
 
   get isLoaded() {
@@ -66,6 +79,11 @@ export class List {
 
   get isCounted() {
     return this.total !== undefined;
+  }
+
+  /** Whether it shows only some of a folder's emails. */
+  get isFiltered() {
+    return Boolean(this.folderId) && Object.keys(this.query.filter).length > 1;
   }
 
   /** Whether all rows are in the window. */
@@ -125,6 +143,31 @@ export class List {
     return this.rows().slice(offset(first), offset(last + 1));
   }
 
+  /** Keeps the row of an opened email, which reading it would take out of a filtered list. */
+  hold(id: string) {
+    if (!this.isFiltered) return;
+    this.held = new Set([...this.held, this.keyOf(id)].slice(-HELD_MAX));
+  }
+
+  /** Lets the held rows go, when the list leaves the screen. */
+  release() {
+    this.held.clear();
+    if (this.extra.length === 0) return;
+    const extra = this.extra.splice(0);
+    this.window.ids = this.window.ids.filter((id) => !extra.includes(id));
+    this.total &&= this.total - extra.length;
+    changed();
+  }
+
+  /** Those of some rows that are held, are still in the folder, and have no other row in `ids`. */
+  private heldAmong(rows: string[], ids: string[]) {
+    const keys = new Set(ids.map(this.keyOf));
+    return rows.filter((id) => {
+      const [email, key] = [emailOf(id), this.keyOf(id)];
+      return email && this.held.has(key) && !keys.has(key) && this.emailsOf(email).length > 0;
+    });
+  }
+
   /** Makes sure that these rows are read. */
   show(first: number, last: number) {
     this.visible = { first, last };
@@ -162,44 +205,64 @@ export class List {
   /** Reads the IDs around the visible rows, and the first time also their emails. */
   async readWindow() {
     const [at, isFirst] = [generation.get(), !this.isLoaded];
-    const position = isFirst ? 0 : Math.max(0, this.visible.first - MARGIN_ROWS);
+    const position = isFirst ? 0 : Math.max(0, this.visible.first - MARGIN_ROWS - this.held.size);
     const limit = isFirst ? FIRST_ROWS : this.visible.last + MARGIN_ROWS - position;
-    // A folder has a counter, whereas a search would have to find all of its matches.
-    const calculateTotal = Boolean(this.folderId);
-    const calls: Call[] = [['Email/query', { ...this.query, position, limit, calculateTotal }]];
-    const found = { '#ids': ref(0, 'Email/query', '/ids') };
-    if (isFirst) calls.push(...summaryCalls(found, this.query.collapseThreads));
-    const results = await readOrKept(calls);
-    const { ids, total, queryState } = results.get<QueryResponse>(0);
-    absorb(calls, results, at);
+    const { ids, total, queryState } = await this.readIds(position, limit, at);
     const isLast = ids.length < limit;
     const old = this.window;
     const arrived = isFirst ? [] : missingFrom(old, ids);
     // A new row appears together with its content, so that it cannot be selected unseen.
     await loadEmails(arrived.slice(0, FIRST_ROWS), this.query.collapseThreads);
-    const departed = [...this.departed, ...missingFrom({ start: position, ids, isLast }, old.ids)];
+    const missing = missingFrom({ start: position, ids, isLast }, old.ids);
+    this.extra = this.heldAmong(missing, ids);
+    const rows = reinserted(ids, old.ids, this.extra);
+    const departed = [...this.departed, ...missing];
     this.departed = new Set(departed.slice(-DEPARTED_MAX));
-    for (const id of ids) this.departed.delete(id);
+    for (const id of rows) this.departed.delete(id);
     this.queryState = queryState;
-    this.window = { start: position, ids, isLast, generation: at };
-    this.total = total ?? (isLast ? position + ids.length : this.total);
+    this.window = { start: position, ids: rows, isLast, generation: at };
+    if (total !== undefined) this.total = total + this.extra.length;
+    else if (isLast) this.total = position + ids.length;
     changed();
+  }
+
+  private async readIds(position: number, limit: number, at: number) {
+    if (this.merge) return { ...(await this.merge.read(position, limit)), total: undefined };
+    // A folder has a counter, whereas a search would have to find all of its matches.
+    const calculateTotal = Boolean(this.folderId);
+    const calls: Call[] = [['Email/query', { ...this.query, position, limit, calculateTotal }]];
+    const found = { '#ids': ref(0, 'Email/query', '/ids') };
+    if (!this.isLoaded) calls.push(...summaryCalls(found, this.query.collapseThreads));
+    const results = await readOrKept(calls);
+    const response = results.get<QueryResponse>(0);
+    absorb(calls, results, at);
+    return response;
+  }
+
+  /** The query of each account whose rows are shown. */
+  private get queries() {
+    return this.merge?.shown.map(({ query }) => query) ?? [this.query];
   }
 
   private async readTotal() {
     this.isCounting = true;
-    const counting = { ...this.query, sort: [], limit: 1, calculateTotal: true };
+    const count = (query: Query) =>
+      jmap<QueryResponse>('Email/query', { ...query, sort: [], limit: 1, calculateTotal: true });
     // Without a total, the list grows as it is scrolled.
-    const response = await jmap<QueryResponse>('Email/query', counting).catch(() => undefined);
-    this.total ??= response?.total;
+    const responses = await Promise.all(this.queries.map(count)).catch(() => undefined);
+    this.total ??= responses?.reduce((sum, { total = 0 }) => sum + total, 0);
     changed();
   }
 
   private async readSnippets(ids: string[]) {
     const emailIds = ids.filter((id) => !this.snippets.has(id));
     if (this.folderId || emailIds.length === 0) return;
-    const wanted = { filter: this.query.filter, emailIds };
-    const { list } = await jmap<{ list: Snippet[] }>('SearchSnippet/get', wanted);
+    const read = async ({ accountId, filter }: Query) => {
+      const wanted = { filter, emailIds: emailIds.filter((id) => accountOf(id) === accountId) };
+      if (wanted.emailIds.length === 0) return [];
+      return (await jmap<{ list: Snippet[] }>('SearchSnippet/get', wanted)).list;
+    };
+    const list = (await Promise.all(this.queries.map(read))).flat();
     for (const id of this.snippets.size > MARGIN_ROWS ? this.snippets.keys() : []) {
       if (!ids.includes(id)) this.snippets.delete(id);
     }
@@ -210,10 +273,10 @@ export class List {
 
 const lists = new Map<string, List>();
 
-/** The list for a query, which is the same object as long as it is kept. */
-export function listFor(query: Query, folderId?: string) {
-  const key = JSON.stringify(query);
-  const list = lists.get(key) ?? new List(query, folderId);
+/** The list for a query in each account, which is the same object as long as it is kept. */
+export function listFor(queries: Query[], folderId?: string) {
+  const key = JSON.stringify(queries);
+  const list = lists.get(key) ?? new List(queries, folderId);
   lists.delete(key);
   lists.set(key, list);
   if (lists.size > LISTS_MAX) lists.delete([...lists.keys()][0]);

@@ -1,6 +1,6 @@
 // What the user may do in a shared account (RFC 8621 §2). In their own, everything is offered.
 
-import { accountOf, sharedAccounts, type Mailbox, type MailboxRole } from '@/jmap';
+import { accountOf, mailboxes, sharedAccounts, type Mailbox, type MailboxRole } from '@/jmap';
 import type { Meta } from './cache';
 import { purposeOf } from './folders';
 import type { View } from './view';
@@ -11,12 +11,13 @@ export const mayIn = (folder: Mailbox, right: Right) =>
   !accountOf(folder.id) || folder.myRights[right];
 
 /** Whether all folders of some emails give a right. Without emails, the open folder decides. */
-export function may({ account, folders, folder }: View, right: Right, emails: Meta[]) {
-  if (!account) return true;
-  const holders = folders.filter(({ id }) =>
-    emails.length > 0 ? emails.some(({ mailboxIds }) => mailboxIds[id]) : id === folder?.id,
-  );
-  return holders.length > 0 && holders.every((one) => mayIn(one, right));
+export function may({ account, folder }: View, right: Right, emails: Meta[]) {
+  if (emails.length === 0) return folder ? mayIn(folder, right) : !account;
+  return emails.every(({ id, mailboxIds }) => {
+    if (!accountOf(id)) return true;
+    const holders = (mailboxes.get()[accountOf(id)] ?? []).filter((one) => mailboxIds[one.id]);
+    return holders.length > 0 && holders.every((one) => mayIn(one, right));
+  });
 }
 
 export const mayCreateTopLevel = (account: string) =>

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formatTerm, parseSearch, parseTerms } from './search';
+import { formatTerm, matchesIn, parseSearch, parseTerms } from './search';
 
 const context = {
   folder: () => undefined,
@@ -58,4 +58,12 @@ test('any text is parsed, and its parts keep their meaning', () => {
       .join(' ');
     if (!invalid) expect(parseSearch(again, context).filter, text).toEqual(filter);
   }
+});
+
+test('a highlight covers whole letters, whatever their form', () => {
+  const text = 'L’Œu\u00advre du cafe\u0301, 사강';
+  const marked = (search: string) =>
+    matchesIn(text, parseSearch(search, context).words).map((range) => text.slice(...range));
+  expect(marked("l'oeuvre café* 사가")).toEqual(['L’Œu\u00advre', 'cafe\u0301']);
+  expect(marked("l'o")).toEqual(['L’Œ']);
 });

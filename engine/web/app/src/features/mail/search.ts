@@ -1,5 +1,6 @@
 // The language of the search box, and where its words occur in a text.
 
+import { fold, LETTER } from '@/i18n';
 import { batches } from './cache';
 import type { Filter } from './list';
 
@@ -14,10 +15,12 @@ interface Term {
 
 /** What the meaning of a search depends on. */
 export interface Context {
-  /** Finds the ID of a folder. */
-  folder: (name: string) => string | undefined;
+  /** Finds the ID of a folder. Null if only another account has it. */
+  folder: (name: string) => string | null | undefined;
   /** Finds the keyword of a label. */
   label: (name: string) => string | undefined;
+  /** Whether a name stands for the account that is searched. Undefined if it stands for none. */
+  mailbox?: (name: string) => boolean | undefined;
   /** The addresses that `me` stands for. */
   own?: string[];
   /** The time from which ages are counted, in milliseconds since 1970. */
@@ -27,7 +30,7 @@ export interface Context {
 const ADDRESS_KEYS = ['from', 'to', 'cc', 'bcc', 'with'];
 export const OPERATORS = [
   ...[...ADDRESS_KEYS, 'subject', 'body', 'filename', 'list', 'msgid', 'in', 'label', 'is', 'has'],
-  ...['after', 'before', 'newer_than', 'older_than', 'larger', 'smaller'],
+  ...['mailbox', 'after', 'before', 'newer_than', 'older_than', 'larger', 'smaller'],
 ];
 /** The names that other mail services use. */
 const SYNONYMS = new Map(
@@ -59,9 +62,6 @@ const STATES = new Map<string, Filter>([
 
 /** Stands for a search that is not understood, so that no action applies to a wider search. */
 const NO_MATCH: Filter = { maxSize: 0 };
-
-/** Lower case without accents. */
-export const fold = (text: string) => text.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase();
 
 type Node = Term | { operator: 'AND' | 'OR' | 'NOT'; operands: Node[]; text: string };
 
@@ -182,9 +182,14 @@ function conditionOf(term: Term, context: Context): Filter | undefined {
     case 'msgid':
       return { header: ['Message-ID', phrase] };
     case 'in': {
-      const id =
-        context.folder(value) ?? (/^spam$/i.test(value) ? context.folder('junk') : undefined);
+      const isJunk = /^spam$/i.test(value) && !context.folder(value);
+      const id = context.folder(isJunk ? 'junk' : value);
+      if (id === null) return NO_MATCH;
       return given('inMailbox', id) ?? (/^anywhere$/i.test(value) ? {} : undefined);
+    }
+    case 'mailbox': {
+      const isThis = context.mailbox?.(value);
+      return isThis === undefined ? undefined : isThis ? {} : NO_MATCH;
     }
     case 'label':
       return given('hasKeyword', context.label(value));
@@ -232,7 +237,7 @@ export function parseSearch(text: string, context: Context): Search {
     const condition = conditionOf(node, context);
     if (!condition) found.invalid ??= { text: node.text || text, reason: reasonOf(node) };
     if (!isNegated && ['', 'subject', 'body'].includes(node.key))
-      found.words.push(fold(node.value));
+      found.words.push(fold(node.isQuoted ? node.value : node.value.replace(/(?<=[^*])\*+$/, '')));
     found.namesMe ||= isMe(node);
     return condition;
   };
@@ -248,16 +253,19 @@ export function matchesIn(text: string, words: string[]): [start: number, end: n
   // Folding changes lengths, so each folded unit remembers where it came from.
   const offsets: number[] = [];
   let [folded, offset] = ['', 0];
-  for (const character of text) {
-    folded += fold(character);
+  for (const [letter] of text.matchAll(LETTER)) {
+    folded += fold(letter);
     while (offsets.length < folded.length) offsets.push(offset);
-    offset += character.length;
+    offset += letter.length;
   }
   offsets.push(offset);
   return words.filter(Boolean).flatMap((word) => {
     const found: [number, number][] = [];
     for (let at = folded.indexOf(word); at >= 0; at = folded.indexOf(word, at + word.length)) {
-      found.push([offsets[at], offsets[at + word.length]]);
+      // A match that ends within a letter, such as `o` in `œ`, covers all of it.
+      let end = at + word.length;
+      while (offsets[end] === offsets[end - 1]) end++;
+      found.push([offsets[at], offsets[end]]);
     }
     return found;
   });

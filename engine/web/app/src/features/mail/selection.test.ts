@@ -34,7 +34,7 @@ vi.mock('@/jmap', async () => {
 
 async function longList() {
   [stored, created] = [ALL, []];
-  const list = new List({ accountId: '', filter: {}, sort: [], collapseThreads: false }, 'inbox');
+  const list = new List([{ accountId: '', filter: {}, sort: [], collapseThreads: false }], 'inbox');
   await list.update();
   clearSelection();
   return list;

@@ -8,7 +8,7 @@ import { createStore } from '@/store';
 import { toast } from '@/ui';
 import { emailOf, threadOf, version } from './cache';
 import type { List } from './list';
-import { resultsAt, snapshotOf, type Snapshot } from './snapshot';
+import { resultsAt, resultsOfEach, snapshotOf, type Snapshot } from './snapshot';
 
 interface Cursor {
   /** The place where its row was last seen. */
@@ -138,12 +138,29 @@ export function selectedCount(list: List) {
   return Math.min(list.count, count - spared.length - lostRows(list).length);
 }
 
+/** The emails of rows that have left a filter or a search unnoticed, outside the window. */
+async function noLongerMatching(list: List, rows: ReadonlySet<string>) {
+  if (list.folderId && !list.isFiltered) return [];
+  const distant = [...rows].filter((id) => list.indexOf(id) < 0);
+  if (distant.length === 0) return [];
+  const results = list.merge
+    ? (await resultsOfEach(list.merge)).flat()
+    : await resultsAt(list.queryState, { filter: list.query.filter });
+  const matching = new Set(results);
+  const gone = distant.filter((id) => !matching.has(id));
+  return snapshotOf(list, gone)();
+}
+
 /** The emails of the selected rows that are in the list at this moment. */
 export function selectedEmails(list: List): Snapshot {
-  const [{ steps }, lost] = [selection.get(), lostRows(list)];
+  const [{ steps, rows }, lost] = [selection.get(), lostRows(list)];
+  // It is read once, because a dialog's first change may take the emails out of the search.
+  let gone: string[] | undefined;
   return async () => {
     const ids = combine(steps, await Promise.all(steps.map((step) => step.emails())));
     for (const id of lost.flatMap((row) => namesOf(list, row))) ids.delete(id);
+    gone ??= await noLongerMatching(list, rows);
+    for (const id of gone) ids.delete(id);
     return [...ids];
   };
 }
@@ -191,6 +208,12 @@ export async function selectAll(list: List) {
   if (rows.length === 0) return;
   if (list.isWhole) return select([{ kind: 'all', ...partOf(list, rows) }]);
   const read = async (): Promise<Part> => {
+    if (list.merge) return partOf(list, [...rows, ...(await resultsOfEach(list.merge)).flat()]);
+    if (list.isFiltered) {
+      // A row also stands for those emails of its conversation that do not pass the filter.
+      const all = new Set([...rows, ...(await resultsAt(queryState, query))]);
+      return partOf(list, [...all], queryState);
+    }
     const [emails, threads] = await Promise.all([
       resultsAt(queryState, { filter: query.filter }),
       query.collapseThreads ? resultsAt(queryState, query) : undefined,
@@ -209,7 +232,9 @@ async function readRange(list: List, from: string, to: string | 0 | -1) {
     ids.indexOf(from),
     typeof to === 'string' ? ids.indexOf(to) : to,
   ];
-  const all = await resultsAt(queryState, query, (ids) => !endsIn(ids).includes(-1));
+  const all = list.merge
+    ? await list.merge.sorted(await resultsOfEach(list.merge))
+    : await resultsAt(queryState, query, (ids) => !endsIn(ids).includes(-1));
   const ends = to === -1 ? [all.indexOf(from), all.length] : endsIn(all);
   if (ends.includes(-1)) toast(translate('wm-list-changed'), { tone: 'warning' });
   const rows = ends.includes(-1) ? [] : all.slice(Math.min(...ends), Math.max(...ends) + 1);

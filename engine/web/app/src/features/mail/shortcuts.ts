@@ -56,16 +56,22 @@ const seen = (isRead: boolean) => (view: View) => {
   return target && may(view, 'maySetSeen', target.known) && markRead(view, target, isRead);
 };
 
-const answer = (mode: 'reply' | 'reply-all' | 'forward') => (view: View) => {
-  const emailId = openNow() || cursorId(view.list);
-  // The words that follow are still no shortcuts.
-  if (!emailId) return ignoreTyping();
+type Answer = 'reply' | 'reply-all' | 'forward';
+
+/** Answers the last message of an email's conversation. */
+export function answerRow(view: View, emailId: string, mode: Answer) {
   const email = emailOf(emailId);
   if (!email) return compose({ mode, emailId });
   const last = view.search
     ? email
     : shownMembers(view, email).findLast((one) => !one.keywords.$draft);
   compose({ mode, emailId: (last ?? email).id });
+}
+
+const answer = (mode: Answer) => (view: View) => {
+  const emailId = openNow() || cursorId(view.list);
+  // The words that follow are still no shortcuts.
+  return emailId ? answerRow(view, emailId, mode) : ignoreTyping();
 };
 
 function search(view: View) {

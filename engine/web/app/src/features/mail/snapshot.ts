@@ -15,9 +15,7 @@ import {
 import { batches, emailOf, threadOf } from './cache';
 import { readMeta } from './change';
 import type { List, Query } from './list';
-
-/** The most IDs in one response. */
-const QUERY_IDS_MAX = 10_000;
+import { QUERY_IDS_MAX, type Merge } from './merge';
 
 /** Returns the IDs of emails that were chosen earlier. */
 export type Snapshot = () => Promise<string[]>;
@@ -58,6 +56,10 @@ export async function resultsAt(
   }
   return existingAt(state, all);
 }
+
+/** Reads the results that each account of a merged search had when its rows were read. */
+export const resultsOfEach = ({ shown }: Merge) =>
+  Promise.all(shown.map(({ state, query }) => resultsAt(state, query)));
 
 async function readThreads(rows: string[]) {
   const members: string[][] = [];

@@ -10,7 +10,10 @@ import type { List } from './list';
 import type { Search } from './search';
 
 export interface View {
-  /** The shared account that is shown, or '' for the user's own. All else here belongs to it. */
+  /**
+   * The shared account that is shown, or '' for the user's own. The folders belong to it. The list of
+   * a search has other accounts too; `accounts.ts` makes the view for their emails.
+   */
   account: string;
   folders: Mailbox[];
   /** Undefined during a search. */
@@ -22,7 +25,7 @@ export interface View {
   openId: string;
   /** Whether the reading pane replaces the list. */
   isSinglePane: boolean;
-  params: Partial<Record<'folder' | 'q' | 'sort' | 'email' | 'alone', string>>;
+  params: Partial<Record<'folder' | 'q' | 'sort' | 'show' | 'email' | 'alone', string>>;
   /** Changes the query of the URL. */
   go: (changes: Record<string, string>, replace?: boolean) => void;
 }
@@ -39,7 +42,7 @@ export const openNow = () => new URLSearchParams(location.search).get('email') ?
 /** Whether the user has asked for another list, which has not been rendered yet. */
 export function isOutdated({ params }: View) {
   const wanted = new URLSearchParams(location.search);
-  return (['folder', 'q'] as const).some(
+  return (['folder', 'q', 'show'] as const).some(
     (name) => (wanted.get(name) ?? '') !== (params[name] ?? ''),
   );
 }

@@ -29,7 +29,6 @@ fn page(
 ) -> Result<wire::Page<wire::PastDocument>, ApiError> {
     let since_ms = now_ms().saturating_sub(scope.retention_ms).max(query.since_ms.unwrap_or(0));
     let limit = query.limit.unwrap_or(IDS_MAX).clamp(1, IDS_MAX);
-    let search = query.search.to_lowercase();
     let all = view.past_documents(cursor(query.after.as_deref())?.unwrap_or(u64::MAX), usize::MAX)?;
     let mut items = Vec::new();
     for (id, until_ms, past) in all {
@@ -41,7 +40,7 @@ fn page(
         }
         let content = view.past_document_content(id, &past)?.unwrap_or_default();
         let title = title(&past, &content).unwrap_or_else(|| past.name.clone());
-        if title.to_lowercase().contains(&search) {
+        if estafette_fold::contains(&title, &query.search) {
             items.push(wire::PastDocument {
                 id: id.to_string(),
                 kind: if is_contact(&past) { wire::DocumentKind::Contact } else { wire::DocumentKind::Event },

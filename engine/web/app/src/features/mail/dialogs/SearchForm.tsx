@@ -1,9 +1,9 @@
 // The search as a form. It reads and writes the text of the search box.
 
-import { useT } from '@/i18n';
+import { fold, useT } from '@/i18n';
 import { Checkbox, DateField, Dialog, Form, Grid, Select, TextField, useForm } from '@/ui';
 import { treeOf } from '../folders';
-import { fold, formatTerm, parseTerms } from '../search';
+import { formatTerm, parseTerms } from '../search';
 import { closeDialog, useView } from '../view';
 
 const FIELDS = ['from', 'to', 'subject', 'in', 'after', 'before', 'larger', 'filename'] as const;

@@ -1,16 +1,16 @@
 // Choosing a folder, and creating or renaming one.
 
 import { useNavigate } from '@/app';
-import { useT } from '@/i18n';
+import { fold, useT } from '@/i18n';
 import { ensureMailbox, mailboxes, sharedAccounts, type Mailbox } from '@/jmap';
 import { Dialog, Form, Muted, Select, TextField, useForm } from '@/ui';
 import { FolderPlus } from 'lucide-react';
 import { useState, type KeyboardEvent } from 'react';
+import { viewOf } from '../accounts';
 import { copyTo, moveTo, start } from '../actions';
 import { setFolders } from '../folderActions';
 import { addressOf, iconOf, treeOf } from '../folders';
 import { mayCreateTopLevel, mayIn, takesMail } from '../rights';
-import { fold } from '../search';
 import { folderUrl } from '../Sidebar';
 import { closeDialog, useView, type Target } from '../view';
 
@@ -35,7 +35,7 @@ function useAllFolders(first: string) {
 
 /** Enter takes the first folder that matches what was typed. */
 export function FolderPicker({ kind, target }: { kind: 'move' | 'copy' | 'go'; target?: Target }) {
-  const [t, view, navigate] = [useT(), useView(), useNavigate()];
+  const [t, view, navigate] = [useT(), viewOf(useView(), target), useNavigate()];
   const [text, setText] = useState('');
   const name = text.trim();
   const isOffered = (folder: Mailbox) =>
@@ -49,7 +49,7 @@ export function FolderPicker({ kind, target }: { kind: 'move' | 'copy' | 'go'; t
     start(async () => {
       const folder = await find();
       if (!target) return navigate(folderUrl(folder));
-      return kind === 'copy' ? copyTo(view, target, folder) : moveTo(view, target, folder);
+      return kind === 'copy' ? copyTo(target, folder) : moveTo(view, target, folder);
     });
   };
   const mayCreate =

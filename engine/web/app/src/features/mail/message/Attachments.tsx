@@ -1,56 +1,79 @@
 import { useFormat, useT } from '@/i18n';
 import { downloadUrl, fetchBlob, type BodyPart } from '@/jmap';
-import { Button, Dialog, download, IconButton } from '@/ui';
-import { Download, File, FileText, Image, Mail } from 'lucide-react';
-import { useState, type ReactNode } from 'react';
+import { Button, download, IconButton } from '@/ui';
+import {
+  Download,
+  File,
+  FileAudio,
+  FileText,
+  FileVideo,
+  Image,
+  Mail,
+  Paperclip,
+} from 'lucide-react';
+import { lazy, Suspense, useRef, useState, type ReactNode } from 'react';
+import { fileName, kindOf } from './files';
 
 /** A larger image gets no thumbnail, because that would download all of it. */
 const THUMBNAIL_MAX_BYTES = 3 << 20;
 /** Further attachments are shown on request. */
 const SHOWN_MAX = 24;
+/** The most files that the header names. */
+const NAMED_MAX = 3;
 
-/** The media subtypes that differ from the extension of their files. */
-const EXTENSIONS = new Map([
-  ['plain', 'txt'],
-  ['calendar', 'ics'],
-  ['vcard', 'vcf'],
-  ['rfc822', 'eml'],
-  ['rfc822-headers', 'eml'],
-  ['global', 'eml'],
-  ['octet-stream', 'bin'],
-]);
-const IMAGE = /[/.](p?jpe?g|png|gif|webp|avif|bmp)$/i;
+const ICONS = {
+  ...{ message: Mail, image: Image, pdf: FileText },
+  ...{ text: FileText, audio: FileAudio, video: FileVideo },
+};
 
-/** Scanners and winmail.dat often give a file no type. */
-export const isImage = ({ type, name }: BodyPart) =>
-  type === 'application/octet-stream'
-    ? IMAGE.test(name ?? '')
-    : type.startsWith('image/') && IMAGE.test(type);
-const isPdf = ({ type, name }: BodyPart) =>
-  type === 'application/pdf' || /\.pdf$/i.test(name ?? '');
-const isMessage = ({ type, name }: BodyPart) =>
-  /^message\/(rfc822|global)$/.test(type) || /\.eml$/i.test(name ?? '');
+const Preview = lazy(() => import('./Preview'));
 
-/** Removes the controls that could make `fdp.exe` look like `exe.pdf`. */
-export function fileName({ name, type }: BodyPart, unnamed: string) {
-  const subtype = type.split(/[/+]/)[1];
-  const extension = EXTENSIONS.get(subtype) ?? (type.startsWith('message/') ? 'txt' : subtype);
-  return name?.replace(/\p{Bidi_Control}/gu, '') || `${unnamed}.${extension}`;
-}
-
-function Preview({ part, name, onClose }: { part: BodyPart; name: string; onClose: () => void }) {
-  const [t, url] = [useT(), downloadUrl({ ...part, name })];
+/** Names the files in the header, since their list may be far below. */
+export function FileNames({ parts }: { parts: BodyPart[] }) {
+  const t = useT();
+  const [opened, setOpened] = useState<BodyPart>();
+  const line = useRef<HTMLDivElement>(null);
+  /** Moves to a file in the list, and returns its button or link. */
+  const toList = (index: number) => {
+    const list = line.current?.closest('.wm-message')?.querySelector(':scope > .wm-attachments');
+    const entry = list?.querySelectorAll<HTMLElement>('.wm-attachment > :first-child')[index];
+    entry?.focus({ preventScroll: true });
+    entry?.scrollIntoView({ block: 'center' });
+    return entry;
+  };
+  const openInList = (index: number) => {
+    const entry = toList(index);
+    if (entry?.ariaExpanded === 'false') entry.click();
+  };
+  const link = (part: BodyPart, index: number) => {
+    const [name, kind] = [fileName(part, t('wm-unnamed')), kindOf(part)];
+    const text = <bdi title={name}>{name}</bdi>;
+    const open = () => (kind === 'message' ? openInList(index) : setOpened(part));
+    return kind ? (
+      <button key={part.partId} type="button" onClick={open}>
+        {text}
+      </button>
+    ) : (
+      <a key={part.partId} href={downloadUrl({ ...part, name })} download={name}>
+        {text}
+      </a>
+    );
+  };
+  if (parts.length === 0) return null;
+  const label = t('wm-attachments', { count: parts.length });
   return (
-    <Dialog title={name} onClose={onClose} wide>
-      {isImage(part) ? (
-        <img className="wm-preview-image" src={url} alt={name} />
-      ) : (
-        <iframe className="wm-preview-pdf" src={`${url}&preview=pdf`} title={name} />
+    <div ref={line} className="wm-file-names" role="group" aria-label={label}>
+      <Paperclip aria-hidden />
+      {parts.slice(0, NAMED_MAX).map(link)}
+      {parts.length > NAMED_MAX && (
+        <button type="button" onClick={() => toList(NAMED_MAX)}>
+          {t('wm-more-files', { count: parts.length - NAMED_MAX })}
+        </button>
       )}
-      <Button icon={Download} href={url} download={name}>
-        {t('download')}
-      </Button>
-    </Dialog>
+      <Suspense>
+        {opened && <Preview part={opened} onClose={() => setOpened(undefined)} />}
+      </Suspense>
+    </div>
   );
 }
 
@@ -66,12 +89,12 @@ function Attachment({
   const [t, f] = [useT(), useFormat()];
   const name = fileName(part, t('wm-unnamed'));
   const url = downloadUrl({ ...part, name });
-  const opens = isImage(part) || isMessage(part) || (isPdf(part) && navigator.pdfViewerEnabled);
-  const Icon = isMessage(part) ? Mail : isImage(part) ? Image : isPdf(part) ? FileText : File;
+  const kind = kindOf(part);
+  const Icon = kind ? ICONS[kind] : File;
   const content = (
     <>
       <span className="wm-thumbnail">
-        {isImage(part) && part.size <= THUMBNAIL_MAX_BYTES ? (
+        {kind === 'image' && part.size <= THUMBNAIL_MAX_BYTES ? (
           <img src={url} alt="" loading="lazy" />
         ) : (
           <Icon aria-hidden />
@@ -85,8 +108,12 @@ function Attachment({
   );
   return (
     <li className="wm-attachment">
-      {opens ? (
-        <button type="button" aria-expanded={isMessage(part) ? isOpen : undefined} onClick={onOpen}>
+      {kind ? (
+        <button
+          type="button"
+          aria-expanded={kind === 'message' ? isOpen : undefined}
+          onClick={onOpen}
+        >
           {content}
         </button>
       ) : (
@@ -94,7 +121,7 @@ function Attachment({
           {content}
         </a>
       )}
-      {opens && (
+      {kind && (
         <IconButton
           icon={Download}
           label={t('wm-download-file', { name })}
@@ -144,9 +171,11 @@ export function Attachments(props: { parts: BodyPart[]; attached: (part: BodyPar
           {t('show-all')}
         </Button>
       )}
-      {opened && isMessage(opened) && props.attached(opened)}
-      {opened && !isMessage(opened) && (
-        <Preview part={opened} name={nameOf(opened)} onClose={() => setOpened(undefined)} />
+      {opened && kindOf(opened) === 'message' && props.attached(opened)}
+      {opened && kindOf(opened) !== 'message' && (
+        <Suspense>
+          <Preview part={opened} onClose={() => setOpened(undefined)} />
+        </Suspense>
       )}
     </div>
   );

@@ -8,13 +8,15 @@ import { contentTypeOf, useParsed, type Body } from '../body';
 import { verificationOf } from '../sender';
 import { useView } from '../view';
 import { Addresses } from './Addresses';
-import { Attachments, isImage } from './Attachments';
+import { Attachments } from './Attachments';
 import { ContentNotices, DeliveryReport } from './ContentNotices';
+import { isImage } from './files';
 import { HtmlFrame } from './HtmlFrame';
 import { PlainText } from './PlainText';
 import { isReceiptPart, Receipt } from './Receipts';
 import { RemoteNotice } from './RemoteNotice';
 import { FORWARD_PREFIX } from './text';
+import { useLoadsRemote, type Trust } from './useRemote';
 
 type Card = { default: ComponentType<{ parts: BodyPart[]; origin: ReturnType<typeof originOf> }> };
 /** The card that a feature offers for an invitation, found by its name as the routes are. */
@@ -43,7 +45,7 @@ function originOf(body: Body, isBelieved: boolean, isAttached: boolean) {
 const known = <T extends { email: string }>(one: T) =>
   one.email === 'unknown@unknown.invalid' ? { ...one, email: '' } : one;
 
-function Attached({ part }: { part: BodyPart }) {
+function Attached({ part, isSuspect }: { part: BodyPart; isSuspect: boolean }) {
   const [t, f, query] = [useT(), useFormat(), useParsed(part.blobId)];
   return (
     <div className="wm-attached stack">
@@ -59,7 +61,7 @@ function Attached({ part }: { part: BodyPart }) {
                   body.sentAt !== null && [t('date'), f.dateTime(body.sentAt)],
                 ]}
               />
-              <Content key={part.blobId} body={body} isAttached />
+              <Content key={part.blobId} body={body} isSuspect={isSuspect} isAttached />
             </>
           ) : (
             <Alert tone="warning">{t('wm-not-parsable')}</Alert>
@@ -70,10 +72,8 @@ function Attached({ part }: { part: BodyPart }) {
   );
 }
 
-const attached = (part: BodyPart) => <Attached part={part} />;
-
 /** Sorts the parts into those that are shown and those that are offered as files. */
-function partsOf({ htmlBody, attachments, bodyValues }: Body) {
+export function partsOf({ htmlBody, attachments, bodyValues }: Body) {
   const isShown = (part: BodyPart) => part.partId in bodyValues || isImage(part);
   const inline = htmlBody.filter(isShown).slice(0, INLINE_PARTS_MAX);
   const texts = inline
@@ -95,13 +95,13 @@ function partsOf({ htmlBody, attachments, bodyValues }: Body) {
   };
 }
 
-/** `sender` is given only if the address can be believed. */
-export function Content(props: { body: Body; sender?: string; isAttached?: boolean }) {
-  const { body, sender, isAttached = false } = props;
-  const [t, { account, settings }] = [useT(), useView()];
+export function Content(props: Trust & { body: Body; isAttached?: boolean }) {
+  const { body, sender, isSuspect, isAttached = false } = props;
+  const [t, { account }] = [useT(), useView()];
   const [[hasRemote, setHasRemote], [isAsked, setAsked]] = [useState(false), useState(false)];
-  const loadsRemote =
-    isAsked || (sender !== undefined && settings.remoteContentSenders.includes(sender));
+  const isAllowed = useLoadsRemote(props, hasRemote);
+  const loadsRemote = isAsked || isAllowed === true;
+  const attached = (part: BodyPart) => <Attached part={part} isSuspect={isSuspect} />;
   const { all, inline, files } = partsOf(body);
   // An invitation in a shared account is not the user's to answer.
   const calendars = account ? [] : all.filter(isCalendar);
@@ -121,7 +121,9 @@ export function Content(props: { body: Body; sender?: string; isAttached?: boole
   };
   return (
     <>
-      {hasRemote && !loadsRemote && <RemoteNotice sender={sender} onLoad={() => setAsked(true)} />}
+      {hasRemote && !isAsked && isAllowed === false && (
+        <RemoteNotice sender={sender} onLoad={() => setAsked(true)} />
+      )}
       <ContentNotices body={body} hasCard={calendars.length > 0} />
       {all.some(isReceiptPart) && <Receipt body={body} />}
       {calendars.length > 0 && (

@@ -2,7 +2,7 @@
 
 import { isOffline } from '@/api';
 import { path, useAccess, useNavigate } from '@/app';
-import { compose, DeliveryStatus, saveMailSettings } from '@/features/compose';
+import { colleagueOf, compose, DeliveryStatus, saveMailSettings } from '@/features/compose';
 import { useFormat, useT } from '@/i18n';
 import { downloadUrl, maySendFrom, type Address } from '@/jmap';
 import { ActionMenu, Badge, Button, Details, IconButton, Loaded, type MenuAction } from '@/ui';
@@ -20,10 +20,12 @@ import { verificationOf } from '../sender';
 import { messageTarget } from '../targets';
 import { dialog, useView } from '../view';
 import { Addresses } from './Addresses';
-import { Content } from './Content';
+import { FileNames } from './Attachments';
+import { Content, partsOf } from './Content';
 import { printMessage } from './print';
 import { ReceiptRequest } from './Receipts';
 import { blockSender, unsubscribe, unsubscribeUrls } from './senderActions';
+import type { Trust } from './useRemote';
 import { Warnings } from './Warnings';
 
 const AVATAR_TONES = ['info', 'success', 'warning', 'danger', 'neutral'];
@@ -161,6 +163,21 @@ function useMarkRead(id: string, isShown: boolean) {
   }, [id, isShown]);
 }
 
+function trustOf({ keywords }: Summary, body: Body, isIn: (role: string) => boolean): Trust {
+  const verification = verificationOf(body);
+  // Deleting spam does not make it harmless.
+  const wasJunk = isIn('trash') && (keywords.$junk || /^yes/i.test(body.spamStatus ?? ''));
+  const isSpam = isIn('junk') || (wasJunk && !keywords.$notjunk);
+  const isSuspect = Boolean(isSpam || body.impersonation || verification === 'failed');
+  const isBelieved = !isSuspect && verification !== 'indirect' && body.from?.length === 1;
+  return { isSuspect, sender: isBelieved ? body.from?.[0].email.toLowerCase() : undefined };
+}
+
+function DraftBadge({ email }: { email: Summary }) {
+  const [t, name] = [useT(), colleagueOf(email)];
+  return <Badge tone="warning">{name ? t('wm-draft-by', { name }) : t('wm-draft')}</Badge>;
+}
+
 interface Props {
   email: Summary;
   /** Undefined for the only message of a conversation, which cannot be folded. */
@@ -178,8 +195,6 @@ export function OpenMessage({ email, onToggle }: Props) {
     email.keywords.$draft,
   ];
   const verification = body && verificationOf(body);
-  const isDoubted = verification === 'failed' || verification === 'indirect';
-  const isBelieved = body && !body.impersonation && !isDoubted && !isIn('junk');
   useMarkRead(emailId, !isOffline.use() && Boolean(body));
   const sender = (
     <>
@@ -188,6 +203,7 @@ export function OpenMessage({ email, onToggle }: Props) {
       {verification === 'indirect' && (
         <span className="muted">{t('wm-via', { domain: body?.verifiedDomain ?? '' })}</span>
       )}
+      {isDraft && <DraftBadge email={email} />}
     </>
   );
   return (
@@ -226,6 +242,7 @@ export function OpenMessage({ email, onToggle }: Props) {
         </div>
         {body && <Recipients email={email} body={body} />}
         {body && !isIn('junk') && !account && <Unsubscribe emailId={emailId} body={body} />}
+        {body && <FileNames parts={partsOf(body).files} />}
       </div>
       {isIn('sent') && maySendFrom(account) && <DeliveryStatus emailId={emailId} />}
       <Loaded query={query}>
@@ -236,7 +253,7 @@ export function OpenMessage({ email, onToggle }: Props) {
             {!isDraft && !isIn('junk') && !isIn('sent') && !account && (
               <ReceiptRequest key={emailId} email={email} body={loaded} />
             )}
-            <Content body={loaded} sender={isBelieved ? from?.email.toLowerCase() : undefined} />
+            <Content body={loaded} {...trustOf(email, loaded, isIn)} />
           </>
         )}
       </Loaded>
@@ -257,7 +274,7 @@ export function FoldedMessage({ email, onToggle }: Props) {
       <Avatar address={email.from?.[0]} />
       {isUnread && <span className="sr-only">{t('wm-unread')}</span>}
       <bdi className="wm-name">{displayName(email.from?.[0]) || t('wm-no-sender')}</bdi>
-      {email.keywords.$draft && <Badge tone="warning">{t('wm-draft')}</Badge>}
+      {email.keywords.$draft && <DraftBadge email={email} />}
       <bdi className="muted wm-excerpt">{email.preview}</bdi>
       {email.hasAttachment && <Paperclip role="img" aria-label={t('wm-has-attachment')} />}
       <span className="muted">{shortTime(f, email.receivedAt)}</span>

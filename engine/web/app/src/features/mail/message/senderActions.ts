@@ -33,8 +33,12 @@ export async function dismissWarning(account: string, address: string) {
   toast(translate('wm-fraud-dismissed', { address }), { undo: () => patch({ warn: [address] }) });
 }
 
+const firstUrl = (urls: Body['unsubscribe'], scheme: RegExp) =>
+  urls?.find((url) => scheme.test(url) && URL.canParse(url));
+
 export const unsubscribeUrls = ({ unsubscribe }: Body) => ({
-  page: unsubscribe?.find((url) => /^https?:\/\//i.test(url) && URL.canParse(url)),
+  // One click goes to the first https URL, and the question names its host.
+  page: firstUrl(unsubscribe, /^https:\/\//i) ?? firstUrl(unsubscribe, /^http:\/\//i),
   mailto: unsubscribe?.find((url) => /^mailto:/i.test(url)),
 });
 

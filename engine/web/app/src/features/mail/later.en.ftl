@@ -1,0 +1,16 @@
+wm-why-folder = The message is in { $folder }.
+wm-why-reported = You, or one of your mail apps, reported it as spam.
+wm-why-cleared = You, or one of your mail apps, reported that it is not spam.
+wm-why-denied = The sender is on a block list: yours, or that of your domain or server.
+wm-why-allowed = The sender is on an allow list, so the filter let it pass.
+wm-why-spam = The filter took it for spam: it scored { $score }, and spam begins at { $threshold }.
+wm-why-check = The filter took it for spam, because one check decided so.
+wm-why-ham = The filter let it pass: it scored { $score }, and spam begins at { $threshold }.
+wm-why-moved = The filter did not take it for spam when it arrived. A rule, a mail app or you moved it, or the server did after others reported the same message.
+wm-why-unfiltered = The filter did not examine it. It came from your own organization or from this server, was imported, or arrived while the filter was off.
+wm-why-filed = One of your rules, a mail app or you put it in this folder.
+wm-why-verified = The domain { $domain } confirmed that it sent the message.
+wm-why-client = The server at { $client } handed it over on { $time }.
+wm-why-recipient = It was sent to { $address }.
+wm-why-no-log = The message log no longer has the details.
+wm-why-settings = Spam settings

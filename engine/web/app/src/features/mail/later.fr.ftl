@@ -1,0 +1,16 @@
+wm-why-folder = Le message se trouve dans { $folder }.
+wm-why-reported = Vous, ou l’une de vos applications, l’avez signalé comme spam.
+wm-why-cleared = Vous, ou l’une de vos applications, avez signalé que ce n’est pas un spam.
+wm-why-denied = L’expéditeur figure sur une liste de blocage : la vôtre, ou celle de votre domaine ou du serveur.
+wm-why-allowed = L’expéditeur figure sur une liste d’autorisation : le filtre l’a laissé passer.
+wm-why-spam = Le filtre l’a jugé indésirable : son score est de { $score }, et le spam commence à { $threshold }.
+wm-why-check = Le filtre l’a jugé indésirable, car un contrôle en a décidé ainsi.
+wm-why-ham = Le filtre l’a laissé passer : son score est de { $score }, et le spam commence à { $threshold }.
+wm-why-moved = Le filtre ne l’a pas jugé indésirable à son arrivée. Une règle, une application ou vous-même l’avez déplacé, ou bien le serveur après que d’autres ont signalé le même message.
+wm-why-unfiltered = Le filtre ne l’a pas examiné. Il vient de votre organisation ou du serveur, a été importé, ou a été reçu quand le filtre était désactivé.
+wm-why-filed = Une de vos règles, une application ou vous-même l’avez rangé dans ce dossier.
+wm-why-verified = Le domaine { $domain } a confirmé l’envoi du message.
+wm-why-client = Le serveur d’adresse { $client } l’a remis le { $time }.
+wm-why-recipient = Il a été envoyé à { $address }.
+wm-why-no-log = Le journal des messages n’en a plus le détail.
+wm-why-settings = Réglages antispam
