@@ -121,7 +121,7 @@ test('a list of tables is edited, and keeps its secrets', async () => {
   await press(page, 'Edit relay.routes');
   await press(page, 'Add an entry');
   const added = page.getByRole('group', { name: 'Entry 2' });
-  await added.getByLabel('recipient_domains').fill('one.example\ntwo.example\n');
+  await added.getByLabel('Recipient domains').fill('one.example\ntwo.example\n');
   await inspect(page, 'tables');
   await press(page, 'Move up');
   await press(page, 'Save');
@@ -216,6 +216,31 @@ test('a relay host is tested and saved, and another host needs the password agai
   await page.getByLabel('relay.password', { exact: true }).fill('another secret');
   await press(page, 'Save');
   await expect.poll(() => inForce('relay.host')).toBe('other.example:587');
+});
+
+test('a route that speaks LMTP is added, tested and saved', async () => {
+  await change({ 'relay.host': null, 'relay.password': null });
+  const lists = await serve((socket) => {
+    socket.write('220 lists.example LMTP\r\n');
+    socket.on('data', (line) => {
+      if (String(line).startsWith('QUIT')) socket.end('221 Bye\r\n');
+      else socket.write(String(line).startsWith('LHLO') ? '250 OK\r\n' : '500 Unknown command\r\n');
+    });
+  });
+  const page = await site.signIn('operator', '/operator/configuration/relay');
+  await press(page, 'Add an entry');
+  const route = page.getByRole('group', { name: 'Entry 1' });
+  await route.getByLabel('Recipient domains').fill('lists.example');
+  await route.getByLabel('Host and port').fill(lists);
+  await expectTest(page, 'failed');
+  await page.getByText('check whether the host speaks SMTP or LMTP').waitFor();
+  await route.getByLabel('Protocol').selectOption('lmtp');
+  await expectTest(page, 'passed');
+  await inspect(page, 'route');
+  await press(page, 'Save');
+  await page.getByText(SAVED).waitFor();
+  expect(await inForce('relay.routes')).toMatchObject([{ host: lists, protocol: 'lmtp' }]);
+  await change({ 'relay.routes': null });
 });
 
 /** Runs Knot with a zone whose mail goes elsewhere, and returns its address. */

@@ -46,7 +46,11 @@ test('the operator prepares a domain and tests its old server', async () => {
   await answer(page, 'Save');
   await button(page, 'Test').click();
   await page.getByText('Works', { exact: true }).waitFor();
-  await page.getByText(/refused/).waitFor();
+  await page
+    .getByText(/refused/)
+    .first()
+    .waitFor();
+  await page.getByRole('heading', { name: /^SPF/ }).first().waitFor();
   await inspect(page, 'preparing');
   await button(page, 'Begin migrating').click();
   await answer(page, 'Begin migrating');
@@ -69,6 +73,9 @@ test('a batch moves one account and leaves another with its reason', async () =>
   await field(page, 'csv').fill(
     `account,login,password\nann@moving.test,${first.username},${first.password}\nbob@moving.test,${second.username},wrong`,
   );
+  await answer(page, 'Start');
+  await dialog(page).getByRole('alert').getByText(/check/).waitFor();
+  await dialog(page).getByText('Start although the check has not passed').click();
   await inspect(page, 'batch');
   await answer(page, 'Start');
   await row(page, 'ann').getByText('Moved', { exact: true }).waitFor();

@@ -160,7 +160,8 @@ const EDGES: &[(&str, &str)] = &[
         monitoring node outbound proxy queue raft reactor record sending-limits settings sieve smtp \
         spam-checks spam-filter storage tickets types watchdog web webhooks",
     ),
-    ("cli", "api-types mailfile sieve types"),
+    ("inventory", "mailfile types"),
+    ("cli", "api-types inventory mailfile sieve types"),
     // engine/main
     (
         "main",

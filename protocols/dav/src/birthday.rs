@@ -5,11 +5,12 @@ use crate::content::escape;
 use crate::time::{DAY, Form, Time, from_civil};
 use crate::{Component, Extent, Property};
 use jiff::civil::Date;
+use std::ops::RangeInclusive;
 
 /// The most bytes of a contact's name that an event shows.
 const NAME_MAX_BYTES: usize = 200;
-/// Earlier years stand for an unknown one, such as Apple's 1604.
-const FIRST_YEAR: i16 = 1800;
+/// Other years stand for an unknown one, such as Apple's 1604, or 9999.
+const YEARS: RangeInclusive<i16> = 1800..=2999;
 /// The year in which the event begins if that of the birth is unknown. It has a 29 February.
 const DEFAULT_YEAR: i16 = 1972;
 
@@ -36,7 +37,7 @@ fn read_date(line: &Property) -> Option<(Date, bool)> {
     }
     let (month, day) = digits.split_at_checked(2)?;
     let year = year.filter(|year| line.parameter("X-APPLE-OMIT-YEAR") != Some(year));
-    let year = year.and_then(|year| year.parse().ok()).filter(|year| *year >= FIRST_YEAR);
+    let year = year.and_then(|year| year.parse().ok()).filter(|year| YEARS.contains(year));
     let date = Date::new(year.unwrap_or(DEFAULT_YEAR), month.parse().ok()?, day.parse().ok()?).ok()?;
     Some((date, year.is_some()))
 }
@@ -143,6 +144,7 @@ mod tests {
             ("BDAY:--02-29", "19720229", "Zoé"),
             ("BDAY;value=date:1604-04-12", "19720412", "Zoé"),
             ("BDAY:0000-04-12", "19720412", "Zoé"),
+            ("BDAY:9999-12-31", "19721231", "Zoé"),
             ("BDAY;X-APPLE-OMIT-YEAR=2000:2000-04-12", "19720412", "Zoé"),
         ] {
             let found = birthday(&format!("FN:Zoé\n{line}")).unwrap();

@@ -313,6 +313,8 @@ pub struct PasswdEntry<'a> {
     pub password: &'a str,
     /// The first part of the GECOS field.
     pub real_name: &'a str,
+    /// The home directory. It may be empty.
+    pub home: &'a str,
     /// The storage limit in bytes, if the line has one. 0 is unlimited.
     pub quota_bytes: Option<u64>,
     /// Whether `nologin`, `deny` or `fail` is set.
@@ -353,6 +355,7 @@ impl<'a> PasswdEntry<'a> {
             user,
             password: field(1),
             real_name,
+            home: field(5),
             quota_bytes,
             is_disabled,
             login_condition,
@@ -361,8 +364,11 @@ impl<'a> PasswdEntry<'a> {
     }
 }
 
-/// Parses a size whose units are powers of 1024. A bare number has the unit `default`.
+/// Parses a size whose units are powers of 1024. A bare number has the unit `default`. No limit is 0.
 fn size_bytes(text: &str, default: &str) -> Option<u64> {
+    if text.eq_ignore_ascii_case("unlimited") {
+        return Some(0);
+    }
     let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
     let unit = if unit.is_empty() { default } else { unit.trim_end_matches(['B', 'b', 'i']) };
     let size = if unit.is_empty() { format!("{number}B") } else { format!("{number}{unit}iB") };

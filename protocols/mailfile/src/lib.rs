@@ -4,8 +4,8 @@
 //! [`tree`] finds the folders of a source, and [`names`] maps them to mailboxes. [`mbox`] and
 //! [`maildir`] read the messages of one folder, which [`compression`] unpacks. [`header`] extracts
 //! the state that mail programs keep in header fields, including the labels of [`gmail`].
-//! [`import`] combines these into batches. [`dovecot`], [`courier`] and [`postfix`] read the UIDs and
-//! the tables of those servers, and [`mod@write`] serves exports.
+//! [`import`] combines these into batches. [`dovecot`] and [`courier`] read the UIDs and the
+//! tables of those servers, and [`mod@write`] serves exports.
 //!
 //! - Messages are returned unchanged except for line endings, where a bare LF becomes CRLF outside
 //!   binary MIME parts, and for the quoting of mbox.
@@ -34,7 +34,6 @@ mod lookahead;
 pub mod maildir;
 pub mod mbox;
 pub mod names;
-pub mod postfix;
 pub mod tree;
 pub mod write;
 

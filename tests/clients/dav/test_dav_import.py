@@ -17,7 +17,7 @@ from clustered import group_of, leader
 from conftest import needs
 from dav import NAMESPACES, Dav, calendar, card, component, event, unfolded
 from jmap import CONFIG, basic
-from moving import DOMAIN, config
+from moving import DOMAIN, config, service_checks
 from nodes import Cluster, free_port
 from old_provider import PROGRAMS as PROVIDER_PROGRAMS
 from tenants import Tenant, call, home
@@ -291,14 +291,14 @@ def test_a_move_copies_calendars_and_the_end_of_a_migration_their_changes(move, 
         def name(url):
             assert cli(new, "migration", "server", DOMAIN, "--dav-url", url, status=1)["code"] == "old-passwords-stored"
             cli(new, "migration", "server", DOMAIN, "--dav-url", url, "--forget-passwords")
-            cli(new, "migration", "start", DOMAIN, JANE, "--password-stdin", input=move.account["password"] + "\n")
+            cli(new, "migration", "start", DOMAIN, JANE, "--force", "--password-stdin", input=move.account["password"] + "\n")
 
         name(nothing.url)
         move.reach("failed")
         assert "no CalDAV or CardDAV account" in move.show()["error"]
         name(old.url)
         move.reach("moved")
-        checks = cli(new, "migration", "test", DOMAIN, "--account", JANE)
+        checks = service_checks(new, DOMAIN, "--account", JANE)
         assert [one["error"] for one in checks if one["service"] == "dav"] == [None]
         assert any(note.endswith("were copied: 3") for note in move.show()["notes"])
         jane = Dav(new, move.account)

@@ -19,7 +19,7 @@ ROUTES = [(gateway, port) for gateway in gateways.ADDRESSES for port in (25, gat
 
 
 @pytest.fixture(scope="module")
-@fixture_needs("exim", "opensmtpd", "postfix", "ip", "mount", "nsenter", "setpriv", "unshare")
+@fixture_needs("exim4", "opensmtpd", "postfix", "ip", "mount", "nsenter", "setpriv", "unshare")
 def site(tmp_path_factory, key):  # noqa: F811
     folder = tmp_path_factory.mktemp("gateways")
     with Machine("gateway.test", has_own_pids=True) as machine, machine.network(), Zones(zone(key), 53) as names:

@@ -5,6 +5,7 @@ Each listens on port 25 of its address, and passes on all mail from that address
 
 import socket
 
+import exim
 import programs
 from mail import wait_for
 
@@ -96,12 +97,10 @@ postlog unix-dgram n - n - 1 postlogd
 """
 
 INSTALL = """
-for user in Debian-exim opensmtpd opensmtpq; do id $user || useradd --system --badname --user-group $user; done
-install -m 4755 "$0/usr/sbin/exim4" /usr/sbin/exim4
-install -d -o Debian-exim /var/spool/exim4 /var/log/exim4
-install -d /etc/exim4 /var/lib/opensmtpd/empty /opt/opensmtpd
-install "$1/usr/sbin/smtpd" /usr/sbin/smtpd
-install -g opensmtpq -m 2755 "$1/usr/sbin/smtpctl" /opt/opensmtpd/sendmail
+for user in opensmtpd opensmtpq; do id $user || useradd --system --badname --user-group $user; done
+install -d /var/lib/opensmtpd/empty /opt/opensmtpd
+install "$0/usr/sbin/smtpd" /usr/sbin/smtpd
+install -g opensmtpq -m 2755 "$0/usr/sbin/smtpctl" /opt/opensmtpd/sendmail
 rm -f /etc/hosts /etc/resolv.conf
 """
 
@@ -115,9 +114,10 @@ def start(machine, folder, domain, port):
     """Starts the gateways for `domain`, whose server has `port` on loopback. They use the name server on port 53 of
     loopback. The calling thread must be in the machine's network.
     """
-    for name in ADDRESSES:
+    for name in "opensmtpd", "postfix":
         programs.require(name)
-    machine.run("sh", "-ec", INSTALL, programs.folder("exim"), programs.folder("opensmtpd"))
+    exim.install(machine)
+    machine.run("sh", "-ec", INSTALL, programs.folder("opensmtpd"))
     machine.path("/etc/hosts").write_text("127.0.0.1 localhost gateway.test\n")
     machine.path("/etc/resolv.conf").write_text("nameserver 127.0.0.1\noptions timeout:1 attempts:1\n")
     for name, path, text in [("exim", "/etc/exim4/exim4.conf", EXIM), ("opensmtpd", "/etc/smtpd.conf", OPENSMTPD),

@@ -53,6 +53,7 @@ function create(name) {
     ],
     jwks: { keys: Object.entries(shared).map(([alg, pair]) => jwk(pair.privateKey, alg)) },
     claims: { openid: ['sub'], email: ['email', 'email_verified'] },
+    scopes: ['openid', 'offline_access', 'mail'],
     cookies: { keys: ['test'] },
     pkce: { required: () => true },
     ttl: Object.fromEntries(
@@ -64,12 +65,13 @@ function create(name) {
     features: {
       devInteractions: { enabled: false },
       introspection: { enabled: true, allowedPolicy: () => true },
+      registration: { enabled: true },
       resourceIndicators: {
         enabled: true,
         getResourceServerInfo: (_, resource) => ({
           scope: 'mail',
           audience: resource.endsWith(':other') ? 'urn:other' : AUDIENCE,
-          accessTokenFormat: resource.startsWith('urn:jwt') ? 'jwt' : 'opaque',
+          accessTokenFormat: resource.startsWith('urn:opaque') ? 'opaque' : 'jwt',
         }),
       },
     },

@@ -21,6 +21,7 @@ COMMAND_SECONDS_MAX = 120
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 # The namespaces last until the standard input is closed, so they never outlive the test process.
+# The first process of a PID namespace inherits all orphans, which stay as zombies unless it ignores SIGCHLD.
 SET_UP = """
 mount -t tmpfs -o mode=755 none /run
 for folder in etc opt usr var; do
@@ -30,7 +31,7 @@ done
 ip link set lo up
 hostname "$0"
 echo ready
-read -r line
+exec env --ignore-signal=CHLD cat
 """
 
 
@@ -46,16 +47,18 @@ def skip_without_namespaces():
 class Machine:
     """The namespaces, and the processes that were started in them. Use it as a context manager.
 
-    With `has_own_pids`, it also has a PID namespace, so that no daemon survives it.
+    With `has_own_pids`, it also has a PID namespace, so that no daemon survives it. With `shares_network`,
+    it stays in the network of the calling thread.
     """
 
-    def __init__(self, hostname, has_own_pids=False):
+    def __init__(self, hostname, has_own_pids=False, shares_network=False):
         skip_without_namespaces()
         for program in ("ip", "mount"):
             programs.require(program)
         self.processes = []
         pids = ["--pid", "--fork", "--kill-child", "--mount-proc"] if has_own_pids else []
-        self.holder = subprocess.Popen(["unshare", "--mount", "--net", "--uts", *pids, "sh", "-ec", SET_UP, hostname],
+        network = [] if shares_network else ["--net"]
+        self.holder = subprocess.Popen(["unshare", "--mount", *network, "--uts", *pids, "sh", "-ec", SET_UP, hostname],
                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, env={"PATH": PATH})
         assert self.holder.stdout.readline() == b"ready\n", "the namespaces could not be set up"
         self.pid = self.holder.pid

@@ -25,6 +25,13 @@ def ask(server, *arguments):
     return json.loads(mail.wait_for(lambda: server.command(*arguments, "--json", check=False).stdout, arguments, 60))
 
 
+def service_checks(server, domain, *options):
+    """The results of `migration test` for the services of the old server, without the findings of a site that has no DNS."""
+    done = server.command("migration", "test", domain, *options, "--json", check=False)
+    assert done.stdout, done
+    return [one for one in json.loads(done.stdout) if not one["finding"]]
+
+
 def subject(message):
     return re.search(rb"^Subject: ([^\r\n]*)", message, re.M)[1].decode()
 
@@ -66,7 +73,7 @@ class Relay:
 class User:
     """Reads an account with mbsync, and with mpop, which leaves the mail on the server. The settings never change."""
 
-    def __init__(self, folder, address, login, password, ports, ca):
+    def __init__(self, folder, address, login, password, ports, ca, host="localhost", wrapper=()):
         self.folder, self.address, self.login, self.password = folder, address, login, password
         # The subjects that the account should have, by folder, and all files that each client has ever stored.
         self.expected, self.files = collections.defaultdict(list), {"imap": {}, "pop": {}}
@@ -74,10 +81,10 @@ class User:
         for path in ("imap", "pop/INBOX/new", "pop/INBOX/cur", "pop/INBOX/tmp"):
             (folder / path).mkdir(parents=True)
         (folder / "mbsyncrc").write_text("FSync no\n" + MBSYNC.format(
-            host="localhost", port=ports["imaps"], user=login, password=password, ca=ca, folder=folder / "imap", tls="SSLType"))
+            host=host, port=ports["imaps"], user=login, password=password, ca=ca, folder=folder / "imap", tls="SSLType"))
         self.commands = {
-            "imap": ["mbsync", "-c", folder / "mbsyncrc", "-a"],
-            "pop": ["mpop", "--host=localhost", f"--port={ports['pop3s']}", "--tls=on", "--tls-starttls=off", "--quiet",
+            "imap": [*wrapper, "mbsync", "-c", folder / "mbsyncrc", "-a"],
+            "pop": [*wrapper, "mpop", f"--host={host}", f"--port={ports['pop3s']}", "--tls=on", "--tls-starttls=off", "--quiet",
                     f"--tls-trust-file={ca}", f"--user={login}", f"--passwordeval=echo {password}", "--keep=on",
                     f"--uidls-file={folder}/uidls", f"--delivery=maildir,{folder}/pop/INBOX"]}
 

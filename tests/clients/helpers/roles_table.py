@@ -40,6 +40,8 @@ SUPPORT = {
         filter/status imap-imports login-blocks plans plans/{=large} queue queue/destinations queue/summary queue/{=1-1}
         search senders senders/{account} sending/rates sessions statistics status status/checks status/jobs tickets tickets/{ticket}
         traces status/checks"""),
+    *requests("GET", "", "old-servers old-servers/{=none} old-servers/{=none}/domains"),
+    *requests("GET", "/old-servers/{=none}", "attention check progress"),
     *requests("GET", "/customers/{domain}", "branding connections ldap ldap/runs/{=1} oidc"),
 }
 # Support reads the audit log only for one domain at a time.
@@ -365,6 +367,23 @@ TABLE = [
     ("GET /resellers/{=rival}", "operator"),
     ("PUT /resellers/{=rival}/allowance", "operator", {}),
     ("PUT /customers/{domain}/reseller", "operator", {"reseller": None}),
+    ("GET /old-servers", "operator"),
+    ("POST /old-servers", "operator", {}),
+    ("GET /old-servers/{=none}", "operator"),
+    ("PATCH /old-servers/{=none}", "operator", {}),
+    ("GET /old-servers/{=none}/domains", "operator"),
+    ("POST /old-servers/{=none}/domains", "operator", {}),
+    ("DELETE /old-servers/{=none}/domains/{domain}", "operator"),
+    ("GET /old-servers/{=none}/check", "operator"),
+    ("POST /old-servers/{=none}/check", "operator"),
+    ("GET /old-servers/{=none}/progress", "operator"),
+    ("GET /old-servers/{=none}/attention", "operator"),
+    ("POST /old-servers/{=none}/proxy", "operator"),
+    ("POST /old-servers/{=none}/move", "operator", {}),
+    ("PATCH /old-servers/{=none}/move", "operator", {}),
+    ("DELETE /old-servers/{=none}/move", "operator"),
+    ("POST /old-servers/{=none}/finish", "operator"),
+    ("DELETE /old-servers/{=none}", "operator"),
     ("GET /webhooks", "operator reseller"),
     ("POST /webhooks", "operator reseller", {"url": "none"}),
     # test_webhooks.py has the webhooks of resellers.

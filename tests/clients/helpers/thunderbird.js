@@ -433,3 +433,18 @@ function press(button) {
     document.getElementById(`imip${button}Button`).doCommand();
   });
 }
+
+// The ways to log in that Thunderbird takes from an autoconfig document, for receiving and for sending.
+function autoconfigLogins(text) {
+  const { JXON } = ChromeUtils.importESModule("resource:///modules/JXON.sys.mjs");
+  const { readFromXML } = ChromeUtils.importESModule("resource:///modules/accountcreation/readFromXML.sys.mjs");
+  const config = readFromXML(JXON.build(new DOMParser().parseFromString(text, "text/xml")), "test");
+  return [config.incoming.auth, config.outgoing.auth];
+}
+
+// Makes an identity provider known for a host, as an add-on does.
+function registerProvider(issuer, host) {
+  const { OAuth2Providers } = ChromeUtils.importESModule("resource:///modules/OAuth2Providers.sys.mjs");
+  const endpoints = { authorizationEndpoint: `${issuer}/auth`, tokenEndpoint: `${issuer}/token` };
+  OAuth2Providers.registerProvider({ name: issuer, clientId: "app", ...endpoints }, [host], "openid email");
+}

@@ -284,6 +284,36 @@ def test_mail_from_before_an_upgrade_is_extracted_only_on_request(tmp_path):
         equal(cluster)
 
 
+def test_an_unreadable_message_does_not_hold_up_the_older_mail_and_is_tried_again(tmp_path):
+    with contextlib.ExitStack() as stack:
+        bucket = stack.enter_context(Bucket(stack.enter_context(MemoryS3(tmp_path))))
+        node = Node(tmp_path, shards=1, demo=False, config=cold_config(bucket) + f"[cluster]\nmax_format = {OLD_FORMAT}\n")
+        stack.callback(node.stop)
+        ann = Tenant(node.start()).ann
+        store(node, ann, [invoice("OLDER-1")])
+        move_out(node)
+        older = set(bucket.packs())
+        store(node, ann, [invoice("NEWER-2")])
+        move_out(node)
+        (newer,) = set(bucket.packs()) - older
+        content = bucket.get(newer)
+        bucket.delete(newer)
+        node.stop()
+        configure(node, "max_format = 0")
+        node.start()
+        wait_for(lambda: cli(node, "cluster", "status")["format"] > OLD_FORMAT, "the new cluster format")
+
+        cli(node, "config", "set", "extraction.old_mail", "true")
+        wait_for(lambda: "cannot extract from old mail" in node.whole_log(), "the end of the pass", seconds=90)
+        assert total([node], "files") == 1
+        bucket.put(newer, content)
+        node.stop()
+        node.start()
+        wait_for(lambda: dump(node, ann["address"])["mailbox/Extraction"], "the end of the old mail", seconds=90)
+        assert total([node], "files") == 1
+        assert found(Jmap(node, ann), "OLDER-1") and found(Jmap(node, ann), "NEWER-2")
+
+
 @needs("strace")
 def test_the_process_can_open_no_file_and_no_socket_and_has_limits(tmp_path):
     trace = tmp_path / "trace"

@@ -9,6 +9,7 @@ import pytest
 import mail
 from backups import Repository
 from conftest import needs
+from moving import service_checks
 from old_provider import PROGRAMS, OldProvider
 from old_server import MASTER
 from tenants import Tenant, call, console
@@ -51,7 +52,7 @@ def phases(server, domain):
 
 
 def start_error(server, domain, address):
-    (row,) = console(server, "POST", f"/domains/{domain}/migration/batches", {"accounts": [address]})["items"]
+    (row,) = console(server, "POST", f"/domains/{domain}/migration/batches", {"accounts": [address], "force": True})["items"]
     return row["error"] and row["error"]["code"]
 
 
@@ -73,7 +74,7 @@ def silent():
 def test_a_domain_goes_live_only_with_all_accounts_or_by_force(server):
     domain, forced = Moving(server), Moving(server)
     assert phases(server, domain.name) == {"admin": "moved", "ann": "unmoved", "bob": "unmoved"}
-    assert domain.refused("start", "--all") == "no-old-server"
+    assert domain.refused("start", "--force", "--all") == "no-old-server"
     assert domain.refused("finish") == refused(server, "domain", "change", domain.name, "--state", "live") == "unmoved-accounts"
     domain("server", "--host", "old.test", "--split-delivery", "true", "--master", "m", "--password-stdin", input=SECRET)
     assert refused(server, "migration", "mark", domain.ann, "nobody", domain.bob) == "incomplete"
@@ -160,7 +161,7 @@ def test_no_token_chooses_whose_old_password_an_account_gets(server, scope):
     root, mine = Tenant(server).create("root", role="operator"), f"mine@{domain.name}"
     wanted = {"name": "n"} | ({"domain": domain.name} if scope == "domain" else {})
     ask = bearer(server, call(server, root, "POST", "/api-tokens", wanted)[1]["secret"])
-    ask("POST", f"/domains/{domain.name}/migration/batches", {"accounts": [domain.ann], "login": mine, "password": SECRET})
+    ask("POST", f"/domains/{domain.name}/migration/batches", {"accounts": [domain.ann], "login": mine, "password": SECRET, "force": True})
     assert ask("PUT", f"/accounts/{domain.ann}/addresses/{mine}") < 300
     assert ask("DELETE", f"/accounts/{domain.ann}/addresses/{domain.ann}") == 409
     assert [ask("PATCH", f"/accounts/{domain.admin['username']}/migration", {"moved": moved}) for moved in (True, False)] == [200, 409]
@@ -179,7 +180,7 @@ def test_an_operators_master_user_trusts_no_name_from_a_live_domain(server, sile
     run("server", *silent, "--master", "m", "--password-stdin", input=SECRET)
     cli(server, "migration", "mark", made, "--unmoved")
     assert start_error(server, tenant.name, made) == "old-login-unconfirmed"
-    run("start", made, "--login", made)
+    run("start", "--force", made, "--login", made)
     cli(server, "migration", "cancel", made)
 
 
@@ -197,18 +198,18 @@ def test_an_operators_master_user_copies_no_name_that_a_customer_chose(server, s
     assert call(server, domain.admin, "POST", "/accounts", {"address": made})[0] < 300
     domain("server", *silent, "--master", "m", "--password-stdin", input=SECRET)
     assert call(server, domain.admin, "PUT", f"/accounts/{domain.bob}/login-names/other@{domain.name}")[0] < 300
-    assert [one["account"] for one in domain("start", "--count", 5)] == [domain.ann]
-    rows = console(server, "POST", f"/domains/{domain.name}/migration/batches", {"all": True})["items"]
+    assert [one["account"] for one in domain("start", "--force", "--count", 5)] == [domain.ann]
+    rows = console(server, "POST", f"/domains/{domain.name}/migration/batches", {"all": True, "force": True})["items"]
     assert {one["account"]: one["error"]["code"] for one in rows if one["error"]} == dict.fromkeys([made, domain.bob], "old-login-unconfirmed")
-    domain("start", made, "--login", made)
+    domain("start", "--force", made, "--login", made)
     assert cli(server, "migration", "cancel", made, domain.ann)[0]["has_password"]
 
 
 def test_no_stored_password_follows_to_another_address(server, silent):
     domain = Moving(server)
     domain("server", *silent)
-    assert domain.refused("start", domain.ann) == "incomplete" and domain("start", "--count", 5) == []
-    domain("start", domain.ann, "--password-stdin", input=SECRET)
+    assert domain.refused("start", "--force", domain.ann) == "incomplete" and domain("start", "--force", "--count", 5) == []
+    domain("start", "--force", domain.ann, "--password-stdin", input=SECRET)
     assert cli(server, "migration", "cancel", domain.ann)[0]["has_password"]
     changes = [["--host", "127.0.0.2"], ["--imap-port", 1], ["--pop3-port", 1], ["--security", "none"]]
     assert {domain.refused("server", *change) for change in changes} == {"old-passwords-stored"}
@@ -233,7 +234,7 @@ def test_undo_restore_and_images_send_no_account_back(new_server, silent, tmp_pa
     server, other, repository = new_server(demo=False, shards=1), new_server(demo=False, shards=1), Repository(tmp_path)
     domain, expected = Moving(server), {"admin": "moved", "ann": "moved", "bob": "unmoved"}
     settings = domain("server", *silent, "--master", "m", "--password-stdin", input=SECRET)["server"]
-    domain("start", domain.bob, "--login", "chosen")
+    domain("start", "--force", domain.bob, "--login", "chosen")
     delete(server, "account", domain.create("gone")["username"], "--purge")
     repository(server, "create")
     cli(server, "migration", "mark", domain.ann)
@@ -268,7 +269,7 @@ def test_an_erasure_removes_the_old_login(new_server, silent):
     server = new_server(demo=False, shards=1)
     domain = Moving(server)
     domain("server", *silent)
-    domain("start", domain.ann, "--login", "web12p3", "--password-stdin", input=SECRET)
+    domain("start", "--force", domain.ann, "--login", "web12p3", "--password-stdin", input=SECRET)
     name, audit = username(server, domain.ann), lambda: json.dumps(console(server, "GET", "/audit"))
     assert "web12p3" in audit()
     cli(server, "erase", "account", name, "--confirm", name)
@@ -290,15 +291,16 @@ def test_the_commands_test_a_real_server_and_move_its_accounts(new_server, tmp_p
             console(server, "POST", "/accounts", {"address": address})
         run("server", *old.options(), "--security", "starttls")
         run("server", *(f"--{name}-port={old.ports[name]}" for name in ("imap", "pop3", "submission")))
-        assert len(run("test")) == 4
+        assert [one["error"] for one in service_checks(server, "real.test")] == [None] * 4
         run("server", "--pop3-port", old.ports["imap"], "--submission-security", "tls")
         assert "have failed: pop3, submission" in fails("test").stderr
         run("server", *old.options(), "--security", "tls", "--master", MASTER[0], "--password-stdin", input=MASTER[1])
-        assert len(run("test", "--account", ann)) == 5 and "have failed: login" in fails("test", "--account", eve).stderr
+        assert [one["error"] for one in service_checks(server, "real.test", "--account", ann)] == [None] * 5
+        assert "have failed: login" in fails("test", "--account", eve).stderr
 
-        assert [(one["address"], one["phase"]) for one in run("start", "--count", 1, "--wait")] == [(ann, "moved")]
+        assert [(one["address"], one["phase"]) for one in run("start", "--force", "--count", 1, "--wait")] == [(ann, "moved")]
         (tmp_path / "batch.csv").write_text(f"account\n{ann}\n{bob}\n{eve}\nnobody@real.test\n")
-        done = fails("start", "--csv", tmp_path / "batch.csv", "--wait")
+        done = fails("start", "--force", "--csv", tmp_path / "batch.csv", "--wait")
         assert done.returncode == 1 and "2 of 4 accounts" in done.stderr and "nobody@" in done.stderr, done
         assert [one["phase"] for one in run("list", "--batch", 2)] == ["moved", "failed"]
         assert refused(server, "migration", "mark", ann, "--unmoved") == refused(server, "migration", "cancel", ann) == "account-moved"
@@ -325,7 +327,7 @@ def test_given_passwords_are_learned_and_a_deletion_ends_the_wait_for_a_collecti
         names = {address: username(server, address) for address in (ann, bob)}
         run("server", *old.options())
         (tmp_path / "batch.csv").write_text(f"account,password\n{ann},{SECRET}\n{bob},{SECRET}\n")
-        run("start", "--csv", tmp_path / "batch.csv", "--wait")
+        run("start", "--force", "--csv", tmp_path / "batch.csv", "--wait")
         assert run("list", "--awaits-password") == []
         old.kill()
         assert console(server, "POST", "/domains/real.test/migration/finish")["finishing"]

@@ -1,4 +1,4 @@
-"""Imports from a real Dovecot, and runs the commands of docs/guides/migration.md."""
+"""Imports from a real Dovecot, and runs the commands of docs/reference/migration.md."""
 
 import contextlib
 import json
@@ -24,7 +24,8 @@ from old_server import MASTER, Gate, OldServer, append, expunge, hashed, ok, ord
 from test_programs import AWAIT_GETMAIL, MBSYNC
 
 pytestmark = [pytest.mark.tier("full", "any_driver"), needs(*PROGRAMS, "doveadm", "mbsync", "getmail")]
-GUIDE = (pathlib.Path(__file__).parents[3] / "docs/guides/migration.md").read_text()
+DOCS = pathlib.Path(__file__).parents[3] / "docs"
+MANUAL = "".join((DOCS / name).read_text() for name in ("reference/migration.md", "guides/export.md", "guides/accounts.md"))
 PASSWORD = "öld secret"
 NAMES = "jane joe ann clash faults death".split()
 SCHEMES = """CRYPT DES-CRYPT MD5-CRYPT SHA256-CRYPT SHA512-CRYPT BLF-CRYPT ARGON2I ARGON2ID PBKDF2 SCRAM-SHA-1
@@ -86,8 +87,8 @@ def new(tmp_path_factory, old):
 
 
 def follow(server, heading, folder, replacements=()):
-    """Runs the commands of one section of the guide."""
-    section = GUIDE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    """Runs the commands of one section of the manual."""
+    section = MANUAL.split(f"\n## {heading}\n")[1].split("\n## ")[0]
     script = "\n".join(re.findall(r"^    (estafette .*)$", section, re.MULTILINE))
     assert script
     for pair in replacements:
@@ -362,7 +363,8 @@ def test_every_scheme_works_and_is_upgraded_without_ending_a_session(new, tmp_pa
     def run(*more):
         return {row["entry"]: row["action"] for row in
                              cli(new, "import", "passwd", tmp_path / "users", "--domain", "example.net", *more, status=1)}
-    expected = dict.fromkeys(hashes, "create the account, set the password") | dict.fromkeys(bad)
+    created = "create the account with a quota of 3.0 GiB"
+    expected = dict.fromkeys(hashes, f"{created}, set the password") | dict.fromkeys(bad, created)
     assert run("--dry-run") == expected and run() == expected
     assert "awaits its first login" in run("--dry-run")["ssha"]
     def me(name, password):

@@ -158,7 +158,7 @@ def test_a_master_user_opens_no_mailbox_under_a_derived_name(new_server, held, t
     cli(new, "migration", "server", "a.test", "--host", "127.0.0.1", "--imap-port", old.ports["imaps"], "--no-pop3",
         "--no-submission", *master, input=MASTER[1])
     cli(new, "domain", "change", "a.test", "--state", "migrating")
-    cli(new, "migration", "start", "a.test", "shop@a.test", "--wait")
+    cli(new, "migration", "start", "a.test", "shop@a.test", "--force", "--wait")
     assert clustered.found(new, user("shop@a.test")) == [text("for shop@a.test")]
 
     assert problems("b.test", "shop") == [None]

@@ -105,7 +105,7 @@ class Account:
 
     def move(self, status=0, port=None):
         self.migrate(port)
-        cli(self.new, "migration", "start", self.domain, self.address, "--login", self.name, "--password-stdin", "--wait",
+        cli(self.new, "migration", "start", self.domain, self.address, "--force", "--login", self.name, "--password-stdin", "--wait",
             status=status, input=PASSWORD)
         return cli(self.new, "migration", "show", self.address)
 

@@ -108,7 +108,7 @@ def create(server, address):
 
 
 def move(server, user):
-    done = server.command("migration", "start", DOMAIN, user["address"], "--wait", check=False)
+    done = server.command("migration", "start", DOMAIN, user["address"], "--force", "--wait", check=False)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -236,6 +236,42 @@ def test_an_unusable_old_server_is_no_wrong_password(server, old, user):
         assert results(server, user, client=client) == {"later"}
     point(server, old)
     assert results(server, user, client=client) == {"ok"}
+
+
+class LimitedProvider(OldProvider):
+    def settings(self):
+        return super().settings().replace("mail_max_userip_connections = 100", "mail_max_userip_connections = 1")
+
+
+@needs(*PROGRAMS)
+def test_too_many_sessions_are_no_wrong_password(new_server):
+    with LimitedProvider(DOMAIN, {ADDRESSES[0]: PASSWORD}) as old:
+        server = new_server(accounts=1, shards=1, config=f'{CONFIG}[egress]\nca = "{old.folder}/cert.pem"\n')
+        migrating(server, DOMAIN)
+        point(server, old)
+        user = create(server, ADDRESSES[0])
+        for listener in ("imaps", "pop3s"):
+            sessions = [Login(server, user, listener) for _ in range(2)]
+            assert [one.result for one in sessions] == ["ok", "later"]
+
+
+@pytest.mark.parametrize("capability, refusal, result", [
+    ("AUTH-RESP-CODE", "-ERR Not now", "later"),
+    ("AUTH-RESP-CODE", "-ERR [AUTH] Authentication failed.", "wrong"),
+    ("TOP", "-ERR Maximum number of connections from user+IP exceeded", "later"),
+    ("TOP", "-ERR Login failed.", "wrong"),
+])
+def test_only_auth_is_a_wrong_password_where_pop3_announces_that_code(server, old, user, capability, refusal, result):
+    with socket.create_server(("127.0.0.1", 0)) as listener, concurrent.futures.ThreadPoolExecutor() as pool:
+        listener.settimeout(60)
+        point(server, old, "none", pop3=listener.getsockname()[1])
+        login = pool.submit(Login, server, user, "pop3s", client=next(CLIENTS))
+        with listener.accept()[0] as connection, connection.makefile() as commands:
+            connection.sendall(b"+OK\r\n")
+            replies = {"CAPA": f"+OK\r\n{capability}\r\n.", "USER": "+OK", "PASS": refusal}
+            for line in commands:
+                connection.sendall(f"{replies[line[:4]]}\r\n".encode())
+        assert login.result().result == result
 
 
 def test_a_silent_old_server_does_not_hold_up_the_switch(server, old, user):

@@ -138,7 +138,9 @@ def test_a_preparing_domain_is_foreign(node, world, old):
     to = [*map(site.at, ["ann", "list", "nobody", "postmaster", "dmarc-reports", "SRS0=a=b=c.test=d"]), f"ann@also-{site.name}"]
     assert {rcpt(node, address) for address in to} == {"550 5.7.1"}
     subject = write(node, *to, by=node.accounts[0])
-    assert reached(node, world) == sorted(to) and not old.messages and not stored(node, site.ann)
+    assert reached(node, world) == sorted(to) and not old.messages
+    # A login would go to the old server.
+    assert console(node, "GET", home(site.ann))["messages"] == 0
     status, log = call(node, site.admin, "GET", f"/traces?domain={site.name}")
     assert status == 200 and subject not in json.dumps(log)
     assert site.explain("ann") == ["preparing", "outside"]
@@ -297,7 +299,7 @@ def test_the_switch_waits_for_a_delivery_and_new_mail_waits_for_the_switch(node,
         old.taking_seconds = 15
         write(node, ann)
         mail.wait_for(lambda: old.messages, "a delivery in flight")
-        site.run("migration", "start", site.name, ann, "--password-stdin", input=site.ann["password"])
+        site.run("migration", "start", site.name, ann, "--force", "--password-stdin", input=site.ann["password"])
         mail.wait_for(lambda: "switching" in site.explain("ann"), "the switch")
         write(node, ann)
         await_reply(node, "Mailbox is being moved")

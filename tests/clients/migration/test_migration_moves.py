@@ -1,5 +1,6 @@
 """The move of an account from Dovecot and Postfix: the fence, failures in each phase, and late arrivals."""
 
+import concurrent.futures
 import contextlib
 import imaplib
 import itertools
@@ -24,6 +25,7 @@ from test_import_dovecot import cli, create_domains
 
 pytestmark = [pytest.mark.tier("full", "any_driver"), needs(*PROGRAMS)]
 JANE = f"jane@{DOMAIN}"
+SALES = f"sales@{DOMAIN}"
 
 
 class Move:
@@ -55,7 +57,7 @@ class Move:
         wait_for(lambda: self.show()["has_password"], "the password")
 
     def start(self, *options, status=0):
-        done = self.new.command("migration", "start", DOMAIN, JANE, *options, check=False)
+        done = self.new.command("migration", "start", DOMAIN, JANE, "--force", *options, check=False)
         assert done.returncode == status, (done.stdout, done.stderr)
 
     def stall(self, phase):
@@ -73,9 +75,9 @@ class Move:
     def reach(self, phase):
         wait_for(lambda: self.show()["phase"] == phase, phase, MOVE_SECONDS_MAX)
 
-    def send(self, server, name):
+    def send(self, server, name, recipient=JANE):
         with (mail.smtp if server is self.old else mail.lmtp)(server) as client:
-            client.sendmail("a@elsewhere.test", [JANE], text(name))
+            client.sendmail("a@elsewhere.test", [recipient], text(name))
 
     def inbox(self, server):
         return list(map(subject, clustered.found(server, self.account)))
@@ -87,7 +89,7 @@ class Move:
 
 @pytest.fixture
 def move():
-    with OldProvider(DOMAIN, {JANE: "the old secret"}) as old:
+    with OldProvider(DOMAIN, {JANE: "the old secret"}, aliases={SALES: JANE}) as old:
         made = Move(old)
         yield made
         made.release()
@@ -211,6 +213,24 @@ def test_late_arrivals_are_added_once_and_change_nothing_else(move, new):
     assert move.inbox(new) == ["two", "here", "late", "last"]
     after = state(new, move.account)
     assert "Work" not in after and {uid: after["INBOX"][3][uid] for uid in known} == known
+
+
+def test_the_old_server_gets_no_more_mail_once_the_last_collection_is_requested(move, new):
+    move.migrate(new)
+    cli(new, "domain", "catch-all", DOMAIN, JANE)
+    move.start("--wait")
+    move.send(new, "relayed", SALES)
+    move.expect(move.old, "one", "two", "relayed")
+    move.expect(new, "one", "two", "relayed")
+    move.held = "moved"
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        finished = pool.submit(cli, new, "migration", "finish", DOMAIN)
+        wait_for(lambda: ask(new, "migration", "status", DOMAIN)["finishing"], "the request to go live")
+        move.send(new, "kept", SALES)
+        move.expect(new, "one", "two", "relayed", "kept")
+        move.release()
+        assert finished.result()["state"] == "live"
+    assert move.inbox(move.old) == ["one", "two", "relayed"]
 
 
 def test_a_move_outlasts_an_outage_of_the_old_server(move, new):

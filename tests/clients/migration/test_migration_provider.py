@@ -1,4 +1,4 @@
-"""Moves a provider from Dovecot and Postfix to three nodes, with the commands of docs/guides/migration.md.
+"""Moves a provider from Dovecot and Postfix to three nodes, with the commands of docs/reference/migration.md.
 
 ESTAFETTE_TEST_MOVES reduces the number of accounts.
 """
@@ -21,7 +21,7 @@ import runbooks
 from clustered import text
 from conftest import needs
 from mail import wait_for
-from moving import DOMAIN, MOVE_SECONDS_MAX, Relay, User, ask, config, subject
+from moving import DOMAIN, MOVE_SECONDS_MAX, Relay, User, ask, config, service_checks, subject
 from nodes import Cluster
 from old_provider import PROGRAMS, OldProvider
 from old_server import MASTER, append, expunge, ok, state
@@ -51,11 +51,16 @@ class Site:
         for pair in [("--host old.example.org", shlex.join(self.old.options())), ("--count 20", f"--count {ACCOUNTS * 2 // 5}"),
                      ("accounts.csv", f"{self.folder}/accounts.csv")]:
             line = line.replace(*pair)
+        # This site has no DNS, so only the services can pass the check.
+        if line.startswith("estafette migration test"):
+            assert [one["error"] for one in service_checks(self.new, DOMAIN)] == [None] * 4
+            return
+        line = line.replace("migration start", "migration start --force")
         done = self.new.command(*shlex.split(line)[1:], input=MASTER[1] if source else "", check=False)
         assert done.returncode == 0, (line, done.stdout, done.stderr)
 
     def follow(self, section):
-        for line in runbooks.commands("migration.md", section):
+        for line in runbooks.commands("../reference/migration.md", section):
             self.run(line)
 
     def fill(self, user):
@@ -146,7 +151,7 @@ def test_a_provider_moves_in_while_its_users_work(site):
         site.fill(user)
     site.fetch_all()
     before = {address: state(old, old.account(address)) for address in ADDRESSES}
-    first, some, status, rest, failed = runbooks.commands("migration.md", "Move the accounts")
+    first, some, status, rest, failed = runbooks.commands("../reference/migration.md", "Move the accounts")
     with site.in_use():
         site.follow("Prepare the domain")
         site.follow("Take over the host names")

@@ -11,11 +11,11 @@ import pytest
 
 import containers
 import programs
-from clustered import text
 from conftest import needs
 from containers import IMAGE, ROOT, RUNTIME, Host, Images, previous_release
 from mail import bodies, wait_for
 from nodes import PROGRAM, is_whole
+from office_files import PDF, letter, pdf
 
 pytestmark = [pytest.mark.tier("long", "containers"), needs(*containers.PROGRAMS, "docker", "docker-compose"), pytest.mark.timeout(1200)]
 
@@ -77,7 +77,7 @@ def test_the_demo_forms_a_cluster_that_survives_down_and_up(docker, archive):
     before = docker.settle()
     address, password = re.search(r"(\w+@demo\.test) +(\S+)", docker.compose(ROOT, "logs", "node1")).groups()
     with docker.host.network(), contextlib.closing(smtplib.SMTP("127.0.0.2", 10025, "client.example.net", timeout=30)) as client:
-        client.sendmail("joe@example.net", address, text("composed"))
+        client.sendmail("joe@example.net", address, letter("composed", ("invoice.pdf", PDF, pdf("Invoice BOXED-1"))))
 
     docker.compose(ROOT, "down")
     docker.up(ROOT, archive, "current")
@@ -88,6 +88,8 @@ def test_the_demo_forms_a_cluster_that_survives_down_and_up(docker, archive):
     with docker.host.network(), imaplib.IMAP4_SSL("127.0.0.3", 10993, ssl_context=tls, timeout=30) as client:
         client.login(address, password)
         assert b"Subject: composed" in bodies(client)[-1]
+        # The process that reads the file must be able to confine itself inside the container.
+        wait_for(lambda: client.search(None, "BODY", "BOXED-1")[1] != [b""], "the text of the attachment", SETTLE_SECONDS_MAX)
 
 
 def test_the_volumes_of_the_previous_release_keep_their_nodes(docker, images, archive, tmp_path):

@@ -21,6 +21,7 @@ from containers import IMAGE, ROOT, Images, previous_release
 from kubernetes_node import BALANCER_ADDRESS, CLIENT_ADDRESS, NODE, NODE_ADDRESS, PAUSE_IMAGE, ZONE, ZONE_LABEL, Kubernetes
 from mail import bodies, wait_for
 from nodes import PROGRAM, is_whole
+from office_files import PDF, letter, pdf
 
 pytestmark = [pytest.mark.tier("long", "containers"), needs(*containers.PROGRAMS, "ctr", "helm", "kubernetes"), pytest.mark.timeout(1800)]
 
@@ -109,12 +110,18 @@ class Release:
         with self.kubernetes.client.network(), smtplib.SMTP(address, 25, "client.example.net", timeout=30) as client:
             client.sendmail("joe@example.net", ADDRESS, message)
 
-    def inbox(self, address):
+    @contextlib.contextmanager
+    def session(self, address):
         tls = ssl.create_default_context()
         tls.check_hostname = False
         tls.verify_mode = ssl.CERT_NONE
         with self.kubernetes.client.network(), imaplib.IMAP4_SSL(address, 993, ssl_context=tls, timeout=30) as client:
             client.login(ADDRESS, self.password)
+            client.select("INBOX")
+            yield client
+
+    def inbox(self, address):
+        with self.session(address) as client:
             return bodies(client)
 
     def subjects(self, ordinal):
@@ -331,6 +338,13 @@ def test_replicas_can_be_lowered_while_no_cluster_has_formed(release):
     release.kubernetes.helm("install", NAME, ROOT / CHART, "--values=-", "--set=antiAffinity=true", input=json.dumps(VALUES))
     release.upgrade("--set=replicas=1")
     assert len(release.settle()["nodes"]) == 1
+
+
+def test_the_text_of_an_attachment_is_extracted_under_the_security_context_of_the_chart(release):
+    release.install("--set=replicas=1")
+    release.deliver(letter("Order", ("invoice.pdf", PDF, pdf("Invoice BOXED-1"))))
+    with release.session(BALANCER_ADDRESS) as client:
+        wait_for(lambda: client.search(None, "BODY", "BOXED-1")[1] != [b""], "the text of the attachment", SETTLE_SECONDS_MAX)
 
 
 def test_a_pod_on_the_network_of_its_machine_with_a_public_port_and_a_backup_folder(release, tmp_path):

@@ -1,5 +1,4 @@
-"""Tests that the generated reference pages match the code. ESTAFETTE_UPDATE_DOCS=1 rewrites them.
-"""
+"""Tests that the generated reference pages match the code. ESTAFETTE_UPDATE_DOCS=1 rewrites them."""
 
 import collections
 import os
@@ -65,8 +64,8 @@ def test_the_document_is_served_without_a_login(server):
 def test_no_route_bypasses_the_document():
     """A route follows from a declaration, as the document does. These methods would add one without it."""
     sources = reference.ROOT / "engine/admin/api/src"
-    # JMAP and DAV only share the listener; their RFCs describe their routes. A starting node repeats three routes.
-    mounts = ("router/mod.rs", "router/jmap.rs", "router/dav.rs", "http/startup.rs")
+    # JMAP, DAV and OAuth metadata only share the listener; their RFCs describe their routes. A starting node repeats three routes.
+    mounts = ("router/mod.rs", "router/jmap.rs", "router/dav.rs", "router/challenge.rs", "http/startup.rs")
     for path in set(sources.rglob("*.rs")) - {sources / name for name in mounts}:
         assert not re.search(r"\.(route|route_service|nest_service)\(", path.read_text()), path
 

@@ -84,7 +84,7 @@ def forge(path, edit, padding=0):
 def test_the_commands_of_the_guide(old, new, tmp_path):
     tenant = Tenant(old)
     append(old, tenant.ann, "Invoices", message("small"), message("large", 1 << 20))
-    guide = (pathlib.Path(__file__).parents[3] / "docs/guides/migration.md").read_text()
+    guide = (pathlib.Path(__file__).parents[3] / "docs/guides/export.md").read_text()
     guide = guide.replace("/var/lib/estafette", str(tmp_path)).replace("example.org", tenant.name)
     key, export, dry_run, real, again = map(shlex.split, re.findall(r"^    estafette (backup .*)", guide, re.M))
     cli(old, *key)

@@ -23,8 +23,8 @@ pytestmark = pytest.mark.tier("full", "any_driver", "slow")
 # The tables that have rows only during an operation, or while their owner is deleted.
 TRANSIENT = {"directory/ShardMove", "directory/AwaitsData", "directory/DeletedAccount", "directory/DeletedDomain",
              "directory/Detached", "mailbox/Purging"}
-# A migration excludes renames and moves, so test_domain_states.py covers its tables.
-TRANSIENT |= {"directory/OldServer", "directory/Migration", "directory/OldPassword", "directory/RetiredLogin"}
+# A migration excludes renames and moves, so test_domain_states.py and test_old_servers.py cover its tables.
+TRANSIENT |= {"directory/OldServer", "directory/Migration", "directory/OldPassword", "directory/RetiredLogin", "directory/Membership"}
 # Only a nearly full mailbox has a row, while a webhook asks for it; see test_webhooks.py.
 TRANSIENT |= {"directory/QuotaState"}
 # No image brings a customer back to a reseller, which has no mailbox. test_resellers.py covers these tables.

@@ -251,6 +251,31 @@ def test_autodiscover_does_not_reveal_accounts(node):
     assert fetch(node, f"{base}?Email={known}&Protocol=ActiveSync").status == 400
 
 
+def test_autodiscover_announces_an_activesync_gateway(new_server):
+    url = "https://sync.provider.test/Microsoft-Server-ActiveSync"
+    mobile = "http://schemas.microsoft.com/exchange/autodiscover/mobilesync/responseschema/2006"
+    server = new_server(accounts=1, shards=1)
+
+    def ask(address, schema=mobile):
+        return fetch(server, "/autodiscover/autodiscover.xml", body=AUTODISCOVER.format(address, schema)).text
+
+    def locate(address):
+        return fetch(server, f"/autodiscover/autodiscover.json/v1.0/{address}?Protocol=activesync")
+
+    known, unknown = server.accounts[0]["address"], f"nobody@{server.domain}"
+    assert "<ErrorCode>601<" in ask(known) and locate(known).status == 400
+    refused = server.command("config", "set", "public.activesync_url", url.replace("https", "http"), check=False)
+    assert refused.returncode != 0 and "https URL" in refused.stderr
+    server.command("config", "set", "public.activesync_url", url)
+    wait_for(lambda: locate(unknown).status == 200, "the new setting")
+    assert json.loads(locate(known).text) == {"Protocol": "ActiveSync", "Url": url}
+    announced = ElementTree.fromstring(ask(known)).find("Response/Action/Settings/Server", {"": mobile})
+    assert [child.text for child in announced] == ["MobileSync", url, url]
+    assert ask(known).replace(known, unknown) == ask(unknown)
+    assert "<ErrorCode>500<" in ask("a@elsewhere.test") and locate("a@elsewhere.test").status == 404
+    assert "<Type>IMAP<" in ask(known, OUTLOOK)
+
+
 def test_the_apple_profile_is_a_property_list(node):
     response = fetch(node, f"/mail/profile.mobileconfig?emailaddress=r%26d@{node.domain}")
     assert response.headers["content-type"] == "application/x-apple-aspen-config"

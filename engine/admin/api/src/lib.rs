@@ -34,6 +34,7 @@ mod http;
 mod listings;
 mod login;
 mod mail;
+mod old_servers;
 mod router;
 mod state;
 mod tickets;

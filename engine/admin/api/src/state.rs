@@ -140,6 +140,8 @@ pub struct Server {
     pub(crate) import_bodies: Pool,
     pub(crate) file_imports: Workers,
     pub(crate) import_tests: Pool,
+    /// The checks of old servers that this node has run.
+    pub(crate) move_checks: crate::old_servers::check::Checks,
     pub(crate) dav_logins: RateLimit,
     pub(crate) exports: Workers,
     pub(crate) scans: Workers,
@@ -175,6 +177,7 @@ impl Server {
             import_bodies: Pool::new("import-bodies", IMPORT_BODIES),
             file_imports: Workers::new("file-imports", FILE_IMPORTS),
             import_tests: Pool::new("imap-import-tests", IMPORT_TESTS),
+            move_checks: crate::old_servers::check::Checks::default(),
             dav_logins: RateLimit::new("dav-import-logins", DAV_LOGIN_BURST, DAV_LOGIN_INTERVAL),
             exports: Workers::new("exports", EXPORTS),
             scans: Workers::new("scans", SCANS),

@@ -48,7 +48,7 @@ macro_rules! paged_queries {
     };
 }
 
-paged_queries!(AccountQuery, DomainQuery, ListQuery, QuarantineCountQuery, QuarantineQuery);
+paged_queries!(AccountQuery, AttentionQuery, DomainQuery, ListQuery, QuarantineCountQuery, QuarantineQuery);
 
 /// An encoded request, which can be sent more than once.
 struct Call<'a> {

@@ -58,6 +58,7 @@ mod mailbox;
 mod mailing_list;
 pub mod man;
 mod migration;
+mod old_server;
 mod openid;
 mod operator;
 pub mod output;
@@ -231,6 +232,9 @@ pub enum Command {
     /// Move the accounts of a domain from its old server, while both servers are in use
     #[command(subcommand)]
     Migration(migration::MigrationCommand),
+    /// Move a whole server: name it once, then read, check and move all its domains
+    #[command(subcommand)]
+    OldServer(old_server::OldServerCommand),
     /// Write the mail, contacts and calendars of an account as a tar archive
     Export(export::ExportArguments),
     /// Show the audit log of changes
@@ -292,6 +296,7 @@ impl Command {
             Command::LoginBlock(command) => command.run(context),
             Command::Import(command) => command.run(context),
             Command::Migration(command) => command.run(context),
+            Command::OldServer(command) => command.run(context),
             Command::Export(arguments) => arguments.run(context),
             Command::Audit(arguments) => arguments.run(context),
             Command::Status => status::run(context),

@@ -4,7 +4,9 @@
 
 use crate::account::AccountArgument;
 use crate::client::Client;
-use crate::import::{FOLDERS, FolderArguments, bar, read_text};
+use crate::import::{FOLDERS, bar, read_text};
+use crate::old_server::check::print_findings;
+use crate::old_server::settings::{ServerSettings, cells_of};
 use crate::output::{Column, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context, password_from_stdin};
 use clap::{ArgGroup, Args, Subcommand};
@@ -18,13 +20,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 #[derive(Debug, Subcommand)]
 pub enum MigrationCommand {
-    /// Name or change the old server of a domain; omitted options are unchanged
+    /// Name or change the old server of one domain; omitted options are unchanged
     Server(Box<Server>),
-    /// Connect to each service of the old server; the exit status is 1 if one does not work
+    /// Run the check before a move for one domain; the exit status is 1 if there is an error
     Test {
         /// The domain
         domain: String,
-        /// Also try the login of this account, with the master user or its stored password
+        /// Open only the old mailbox of this account, with the master user or its stored password
         #[arg(long)]
         account: Option<String>,
     },
@@ -86,69 +88,8 @@ pub enum MigrationCommand {
 pub struct Server {
     /// The domain
     domain: String,
-    /// The name or IP address of the old server; not a name that moves to this one
-    #[arg(long)]
-    host: Option<String>,
-    /// The protection of IMAP, POP3 and submission [default: tls]
-    #[arg(long, value_enum)]
-    security: Option<wire::ImapSecurity>,
-    /// The IMAP port [default: 993, or 143 without implicit TLS]
-    #[arg(long, value_name = "PORT")]
-    imap_port: Option<u16>,
-    /// The protection of IMAP alone
-    #[arg(long, value_enum, value_name = "SECURITY")]
-    imap_security: Option<wire::ImapSecurity>,
-    /// The POP3 port [default: 995, or 110 without implicit TLS]
-    #[arg(long, value_name = "PORT")]
-    pop3_port: Option<u16>,
-    /// The protection of POP3 alone
-    #[arg(long, value_enum, value_name = "SECURITY")]
-    pop3_security: Option<wire::ImapSecurity>,
-    /// The old server has no POP3 service
-    #[arg(long, conflicts_with_all = ["pop3_port", "pop3_security"])]
-    no_pop3: bool,
-    /// The submission port [default: 465, or 587 without implicit TLS]
-    #[arg(long, value_name = "PORT")]
-    submission_port: Option<u16>,
-    /// The protection of submission alone
-    #[arg(long, value_enum, value_name = "SECURITY")]
-    submission_security: Option<wire::ImapSecurity>,
-    /// The old server has no submission service
-    #[arg(long, conflicts_with_all = ["submission_port", "submission_security"])]
-    no_submission: bool,
-    /// The host that accepts the domain's mail [default: the value of --host]
-    #[arg(long, value_name = "HOST")]
-    smtp_host: Option<String>,
-    /// The port of that host [default: 25]
-    #[arg(long, value_name = "PORT")]
-    smtp_port: Option<u16>,
-    /// Also copy calendars and contacts, from this CalDAV and CardDAV service; with a master user, the URL of
-    /// a principal, in which `{login}` stands for the login name
-    #[arg(long, value_name = "URL")]
-    dav_url: Option<String>,
-    /// Copy no calendars and contacts
-    #[arg(long, conflicts_with = "dav_url")]
-    no_dav: bool,
-    /// Copy the mail as this master user, so that no password of an account is stored
-    #[arg(long, value_name = "USER", requires = "password_stdin")]
-    master: Option<String>,
-    /// Read the password of the master user from standard input
-    #[arg(long, requires = "master")]
-    password_stdin: bool,
-    /// Remove the master user
-    #[arg(long, conflicts_with = "master")]
-    no_master: bool,
     #[command(flatten)]
-    folders: FolderArguments,
-    /// Remove the stored folder options, which any new one replaces too
-    #[arg(long)]
-    no_folder_rules: bool,
-    /// Whether the server gets the mail for unknown recipients even when the domain is live
-    #[arg(long, value_name = "BOOL")]
-    split_delivery: Option<bool>,
-    /// Remove the stored passwords of the accounts, which a new host or port requires
-    #[arg(long)]
-    forget_passwords: bool,
+    settings: ServerSettings,
     /// Remove the old server of a domain that is not migrating
     #[arg(long)]
     remove: bool,
@@ -177,6 +118,9 @@ pub struct Start {
     /// Read the old password of the one account from standard input
     #[arg(long)]
     password_stdin: bool,
+    /// Start without the check before a move, against whatever it would find
+    #[arg(long)]
+    force: bool,
     /// Wait until the moves have ended; the exit status is 1 if an account has not moved
     #[arg(long)]
     wait: bool,
@@ -248,22 +192,8 @@ fn print_status(context: &Context, status: &wire::DomainMigration) -> Result<(),
         ("old server", status.server.as_ref().map_or("none", |server| server.host.as_str()).to_owned()),
     ];
     if let Some(server) = &status.server {
-        let service = |one: wire::OldService| format!("port {}, security {}", one.port, one.security);
-        cells.extend([
-            ("IMAP", service(server.imap)),
-            ("POP3", optional(server.pop3.map(service))),
-            ("submission", optional(server.submission.map(service))),
-            ("SMTP", format!("{}, port {}", server.smtp_host, server.smtp_port)),
-            ("DAV", optional(server.dav_url.as_ref())),
-            ("master user", optional(server.master.as_ref())),
-            ("excluded folders", joined(&server.folders.exclude)),
-            (
-                "mapped folders",
-                joined(server.folders.map.iter().map(|one| format!("{}={}", one.from, one.to))),
-            ),
-            ("namespaces", joined(&server.folders.namespaces)),
-            ("split delivery", yes_no(server.split_delivery)),
-        ]);
+        cells.extend(server.name.clone().map(|name| ("shared as", name)));
+        cells.extend(cells_of(server));
     }
     context.output.cells(status, cells.into_iter())
 }
@@ -280,17 +210,7 @@ impl MigrationCommand {
             MigrationCommand::Finish { domain, force, without_passwords } => {
                 finish(context, &mut client, &domain, force, without_passwords)
             }
-            MigrationCommand::Test { domain, account } => {
-                let checks = client.send(&op::TestOldServer { domain }, &wire::OldServerTest { account })?;
-                context.output.list(&checks.items, &CHECKS)?;
-                let failed =
-                    joined(checks.items.iter().filter(|one| one.error.is_some()).map(|one| &one.service));
-                if failed.is_empty() {
-                    Ok(())
-                } else {
-                    Err(incomplete(format!("these checks have failed: {failed}")))
-                }
-            }
+            MigrationCommand::Test { domain, account } => test(context, &mut client, domain, account),
             MigrationCommand::List { domain, phase, batch, problems, awaits_password } => {
                 let query = wire::AccountMigrationQuery {
                     phase,
@@ -323,6 +243,36 @@ impl MigrationCommand {
                 })
             }
         }
+    }
+}
+
+fn test(
+    context: &Context,
+    client: &mut Client,
+    domain: String,
+    account: Option<String>,
+) -> Result<(), CliError> {
+    let checks = client.send(&op::TestOldServer { domain }, &wire::OldServerTest { account })?.items;
+    let mut failed: Vec<&str> = Vec::new();
+    for check in checks.iter().filter(|one| one.error.is_some()) {
+        let name = check.finding.as_ref().map_or(&check.service, |finding| &finding.code);
+        if !failed.contains(&name.as_str()) {
+            failed.push(name);
+        }
+    }
+    if context.output.is_json() {
+        context.output.list(&checks, &CHECKS)?;
+    } else {
+        let services: Vec<_> = checks.iter().filter(|one| one.finding.is_none()).cloned().collect();
+        let findings: Vec<_> = checks.iter().filter_map(|one| one.finding.clone()).collect();
+        context.output.list(&services, &CHECKS)?;
+        context.output.line("")?;
+        print_findings(context, &findings, false)?;
+    }
+    if failed.is_empty() {
+        Ok(())
+    } else {
+        Err(incomplete(format!("these checks have failed: {}", failed.join(", "))))
     }
 }
 
@@ -399,27 +349,7 @@ fn finish(
 
 impl Server {
     fn send(self, client: &mut Client) -> Result<wire::DomainMigration, CliError> {
-        let service = |port: Option<u16>, security: Option<wire::ImapSecurity>| {
-            (port.is_some() || security.is_some()).then_some(wire::OldServiceUpdate { port, security })
-        };
-        let pop3 = service(self.pop3_port, self.pop3_security);
-        let submission = service(self.submission_port, self.submission_security);
-        let folders = self.folders.rules();
-        let update = wire::OldServerUpdate {
-            host: self.host,
-            security: self.security,
-            imap: service(self.imap_port, self.imap_security),
-            pop3: (self.no_pop3 || pop3.is_some()).then_some(pop3),
-            submission: (self.no_submission || submission.is_some()).then_some(submission),
-            smtp_host: self.smtp_host,
-            smtp_port: self.smtp_port,
-            dav_url: (self.no_dav || self.dav_url.is_some()).then_some(self.dav_url),
-            master: (self.no_master || self.master.is_some()).then_some(self.master),
-            password: password_from_stdin(self.password_stdin)?,
-            folders: (self.no_folder_rules || folders != wire::FolderRules::default()).then_some(folders),
-            split_delivery: self.split_delivery,
-            forget_passwords: self.forget_passwords,
-        };
+        let update = self.settings.update()?;
         match (self.remove, update == wire::OldServerUpdate::default()) {
             (true, true) => client.call(&op::RemoveOldServer { domain: self.domain }),
             (true, false) => Err(CliError::argument("--remove", "cannot be used with other options")),
@@ -437,6 +367,7 @@ impl Start {
             all: self.all,
             after: None,
             count: self.count,
+            force: self.force,
             login: self.login,
             password: password_from_stdin(self.password_stdin)?,
         };

@@ -70,8 +70,10 @@ impl Publisher {
         let names: Vec<(Domain, _)> =
             view.read().hosted_names().map(|(name, id)| (name.clone(), id)).collect();
         let digest = |(name, id): (Domain, _)| {
-            let directory = view.read();
             let mut hasher = DefaultHasher::new();
+            // This takes the lock by itself.
+            self.records.public.user_agent_record(&name).hash(&mut hasher);
+            let directory = view.read();
             server_digest.hash(&mut hasher);
             estafette_record::encode(&**directory.domain(id)?).hash(&mut hasher);
             estafette_record::encode(directory.sending_of(&name)?).hash(&mut hasher);

@@ -52,9 +52,27 @@ impl DomainRecords {
     /// Checks the records that mail needs, with the keys that exist. This takes few look-ups and no HTTPS.
     pub(crate) async fn look_up_required(&self, name: &Domain) -> wire::DomainDns {
         let keys = self.directory.read().dkim_keys(name).to_vec();
+        estafette_domain_setup::check(&self.required_setup(name, keys), &self.net).await
+    }
+
+    /// Checks the records that mail needs while the domain also sends from the addresses `old_server`.
+    ///
+    /// # Errors
+    /// If the domain's first DKIM key cannot be made.
+    #[crate::boxed]
+    pub async fn look_up_for_move(
+        &self,
+        name: &Domain,
+        old_server: Vec<IpAddr>,
+    ) -> Result<wire::DomainDns, estafette_outbound::signing::Error> {
+        let setup = Setup { old_server, ..self.required_setup(name, self.keyring.keys(name).await?) };
+        Ok(estafette_domain_setup::check(&setup, &self.net).await)
+    }
+
+    fn required_setup(&self, name: &Domain, keys: Vec<DkimKey>) -> Setup {
         let mut setup = self.setup(name, keys);
         (setup.mx_keys, setup.own_hosts, setup.policy, setup.ports) = Default::default();
-        estafette_domain_setup::check(&setup, &self.net).await
+        setup
     }
 
     /// Describes what the domain or domain alias `name` should publish, given its DKIM keys.
@@ -70,11 +88,13 @@ impl DomainRecords {
             own_hosts: self.own_hosts(name),
             state: self.state(name),
             senders: self.senders(name),
+            old_server: Vec::new(),
             spf_include: public.spf_include(),
             keys: needed.map(|needed| key(needed, name)).collect(),
             delegations,
             is_published: self.directory.read().published_records(name).is_some_and(|ours| ours.is_in_zone),
             policy: public.mta_sts(name).map(|policy| Policy { id: policy.id, text: policy.text }),
+            user_agent_record: public.user_agent_record(name),
             dmarc_reports: format!("{DMARC_REPORTS}@{domain}"),
             tls_reports: format!("{TLS_REPORTS}@{domain}"),
             ports: public.ports(),

@@ -22,8 +22,6 @@ const ENTRY_BYTES: u64 = 256 << 10;
 const SOLE_ENTRY: (usize, u64) = (256, 2 << 20);
 /// The entries of a sole customer that are being prepared at once.
 const SOLE_ENTRIES_PREPARED: usize = 2;
-/// A batch of this size postpones the indexing of its account.
-const LARGE_BATCH_BYTES: u64 = 1 << 20;
 
 static IMPORTS: LazyLock<Pool> = LazyLock::new(|| Pool::new("imports", ENTRIES));
 
@@ -120,7 +118,6 @@ impl MailStore {
         let claimant = self.peers.claimant(at.account);
         let prepared_max = if limits.is_some() { 1 } else { SOLE_ENTRIES_PREPARED };
         let mut rest_bytes: u64 = contents.iter().map(|(body, ..)| body.len() as u64).sum();
-        let is_large = rest_bytes >= LARGE_BATCH_BYTES;
         let mut rest = split(contents, limits.unwrap_or(SOLE_ENTRY)).into_iter();
         let mut prepared = VecDeque::new();
         let mut position = 0_u32;
@@ -137,9 +134,6 @@ impl MailStore {
             for message in &messages {
                 position += 1;
                 rest_bytes = rest_bytes.saturating_sub(message.size);
-            }
-            if is_large {
-                self.indexer.postpone(at);
             }
             // Each entry leaves room for the rest, so that a batch over the quota adds nothing.
             let quota = self.quota(at.account).map(|quota| quota.saturating_sub(rest_bytes));

@@ -97,7 +97,7 @@ impl Peers {
             return false;
         }
         let directory = self.directory.read();
-        directory.account(id).is_some_and(|account| directory.account_home(account) == AccountHome::Old)
+        directory.account(id).is_some_and(|account| directory.login_home(account) == AccountHome::Old)
     }
 
     /// Revokes the leases of an account unless they are valid, and returns whether it has any.

@@ -47,7 +47,7 @@ settings! {
             must_be("a list of at most 100 host names without wildcards", |names| are_hosts(names))]
         pub names: Vec<String> = Vec::new(),
         /// Whether to order certificates for mta-sts, autoconfig and autodiscover in each hosted domain,
-        /// once these names point at the server.
+        /// once these names point at the server. A domain that takes OAuth tokens also has ua-auto-config.
         #[scope(Cluster)]
         pub domains: bool = true,
         /// The key ID of an external account binding, for a CA that requires one.

@@ -10,6 +10,8 @@ use std::sync::Arc;
 
 /// The labels of the host names that each hosted domain has.
 const DOMAIN_LABELS: [&str; 3] = ["mta-sts", "autoconfig", "autodiscover"];
+/// The label of a further one, which a domain has while access tokens are accepted for it.
+const OAUTH_LABEL: &str = "ua-auto-config";
 /// The longest host name (RFC 1035 §2.3.4).
 const NAME_MAX_BYTES: usize = 253;
 
@@ -94,7 +96,8 @@ impl CertificateService {
         }
         for (domain, id) in domains {
             let domain = domain.to_ascii();
-            let names = DOMAIN_LABELS.iter().map(|label| format!("{label}.{domain}"));
+            let labels = DOMAIN_LABELS.into_iter().chain(self.accepts_tokens(id).then_some(OAUTH_LABEL));
+            let names = labels.map(|label| format!("{label}.{domain}"));
             for name in names.filter(|name| name.len() <= NAME_MAX_BYTES && !self.has_file_for(name)) {
                 let host = survey.entry(name).or_default();
                 host.domain = Some(id);
@@ -106,6 +109,12 @@ impl CertificateService {
         }
         exclude_imported(&mut survey);
         survey
+    }
+
+    fn accepts_tokens(&self, domain: DomainId) -> bool {
+        let directory = self.peers.directory().read();
+        let provider = directory.customer_of_domain(domain).and_then(|id| directory.openid_provider_in(id));
+        provider.is_some_and(|provider| provider.settings.accepts_tokens())
     }
 }
 

@@ -142,11 +142,7 @@ impl Authenticator {
             session.admit(directory, account, (proof, revocation))?;
             crate::sessions::feature_revocation(directory, account, listener).map_or(Ok(()), Err)?;
             // Until the move, only the old server decides on the password, and it cannot check a proof.
-            if directory.account_home(account) == AccountHome::Here {
-                Ok(())
-            } else {
-                Err(Revocation::Moving)
-            }
+            if directory.login_home(account) == AccountHome::Here { Ok(()) } else { Err(Revocation::Moving) }
         };
         let (outcome, proof) = self.limited_attempt(&attempt, &given.authzid, check, admit).await;
         match (outcome, signature) {

@@ -9,8 +9,7 @@
 
 use crate::Proof;
 use estafette_directory::{
-    Account, AccountHome, AppProtocol, Change, Directory, DomainState, LoginBlock, MigrationChange, Observer,
-    Touched,
+    Account, AccountHome, AppProtocol, Change, Directory, LoginBlock, MigrationChange, Observer, Touched,
 };
 use estafette_directory::{PermissionScope, PermissionsChange};
 use estafette_node::admission::{Busy, Claimant, Permit, Pool, ShareUse, Shares};
@@ -84,7 +83,7 @@ pub fn revocation(directory: &Directory, verified: &Account, purpose: Purpose) -
     if current.password_hash != verified.password_hash || has_changed_hands {
         return Some(Revocation::PasswordChanged);
     }
-    let is_elsewhere = purpose == Purpose::Mailbox && directory.account_home(current) != AccountHome::Here;
+    let is_elsewhere = purpose == Purpose::Mailbox && directory.login_home(current) != AccountHome::Here;
     block(directory, verified, purpose).or(is_elsewhere.then_some(Revocation::Moving))
 }
 
@@ -257,7 +256,7 @@ impl Observer for SessionRegistry {
                 Touched::Domain(domain)
                     if directory.is_suspended(domain)
                         || directory.has_restrictive_plan(domain)
-                        || directory.domain_state(domain) == DomainState::Migrating =>
+                        || directory.has_logins_on_old_server(domain) =>
                 {
                     return self.replaced(directory);
                 }

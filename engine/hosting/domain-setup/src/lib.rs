@@ -39,6 +39,8 @@ pub struct Setup {
     pub state: DomainState,
     /// The origins of the domain's outgoing mail. Empty if a relay host takes all of it.
     pub senders: Vec<Sender>,
+    /// The addresses of the old server, which sends the mail of unmoved accounts.
+    pub old_server: Vec<IpAddr>,
     /// A name whose SPF record lists all origins, to be included in their place.
     pub spf_include: Option<String>,
     /// The DKIM keys whose records are needed.
@@ -49,6 +51,8 @@ pub struct Setup {
     pub is_published: bool,
     /// The MTA-STS policy that the server serves.
     pub policy: Option<Policy>,
+    /// The TXT record that vouches for `user-agent-configuration.json`, if the domain needs that document.
+    pub user_agent_record: Option<String>,
     /// The address for DMARC aggregate reports.
     pub dmarc_reports: String,
     /// The address for TLS reports.

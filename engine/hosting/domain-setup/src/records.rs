@@ -1,5 +1,6 @@
 //! Derives the records to publish from the server's set-up.
 
+use crate::autoconfig::user_agent;
 use crate::{DkimState, Key, MxKeys, Sender, Setup};
 use estafette_api_types::{DnsHost, DnsPurpose, DnsRecord};
 use estafette_egress::{Net, Tlsa};
@@ -29,8 +30,10 @@ pub(crate) fn spf_term(address: IpAddr) -> String {
 /// Returns the SPF record. It does not use `mx`, so that it already holds before the MX records are
 /// changed. It ends in `~all`, so that a forwarded message is judged by its DKIM signature.
 pub(crate) async fn spf(setup: &Setup, net: &Net) -> String {
+    let public = setup.old_server.iter().filter(|address| net.guard().check(**address).is_ok());
+    let old: String = public.map(|address| spf_term(*address) + " ").collect();
     if let Some(name) = &setup.spf_include {
-        return format!("v=spf1 include:{name} ~all");
+        return format!("v=spf1 include:{name} {old}~all");
     }
     let mut addresses: BTreeSet<IpAddr> =
         setup.senders.iter().filter_map(|s| s.visible_address(net)).collect();
@@ -46,7 +49,7 @@ pub(crate) async fn spf(setup: &Setup, net: &Net) -> String {
         }
     }
     let terms = addresses.into_iter().map(spf_term).chain(names.iter().map(|name| format!("a:{name}")));
-    format!("v=spf1 {}~all", terms.map(|term| term + " ").collect::<String>())
+    format!("v=spf1 {}{old}~all", terms.map(|term| term + " ").collect::<String>())
 }
 
 fn record(purpose: DnsPurpose, name: String, kind: &str, value: String, description: &str) -> DnsRecord {
@@ -96,6 +99,7 @@ pub(crate) fn of(setup: &Setup, spf: String) -> Vec<DnsRecord> {
     records.extend(transport_security(setup));
     records.extend(setup.mx_keys.iter().map(tlsa));
     records.extend(own_hosts(setup));
+    records.extend(user_agent_configuration(setup));
     records.extend(client_configuration(setup));
     for record in records.iter_mut().filter(|_| setup.state == DomainState::Preparing) {
         use DnsPurpose::{Dkim, Dmarc, Spf, TlsRpt, Tlsa};
@@ -193,6 +197,17 @@ fn transport_security(setup: &Setup) -> Vec<DnsRecord> {
         "Asks senders to report TLS failures.",
     ));
     records
+}
+
+fn user_agent_configuration(setup: &Setup) -> Vec<DnsRecord> {
+    let Some(text) = setup.user_agent_record.clone().filter(|_| setup.ports.https == Some(HTTPS_PORT)) else {
+        return Vec::new();
+    };
+    let purpose = DnsPurpose::UaAutoConfig;
+    let host = alias(setup, purpose, user_agent::LABEL, "Lets mail clients find the identity provider.");
+    let name = format!("_{}.{}", user_agent::LABEL, setup.domain);
+    let description = "Vouches for the configuration of mail clients. The digest changes with it.";
+    host.into_iter().chain([record(purpose, name, "TXT", text, description)]).collect()
 }
 
 fn client_configuration(setup: &Setup) -> Vec<DnsRecord> {

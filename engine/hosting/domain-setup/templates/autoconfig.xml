@@ -15,7 +15,9 @@
       <port>{{ port }}</port>
       <socketType>SSL</socketType>
       <username>%EMAILADDRESS%</username>
-      <authentication>password-cleartext</authentication>
+{%- for method in mail_logins %}
+      <authentication>{{ method }}</authentication>
+{%- endfor %}
     </incomingServer>
 {%- endif %}
 {%- if let Some(port) = ports.pop3s %}
@@ -24,7 +26,9 @@
       <port>{{ port }}</port>
       <socketType>SSL</socketType>
       <username>%EMAILADDRESS%</username>
-      <authentication>password-cleartext</authentication>
+{%- for method in mail_logins %}
+      <authentication>{{ method }}</authentication>
+{%- endfor %}
     </incomingServer>
 {%- endif %}
 {%- if let Some(port) = ports.submissions %}
@@ -33,7 +37,9 @@
       <port>{{ port }}</port>
       <socketType>SSL</socketType>
       <username>%EMAILADDRESS%</username>
-      <authentication>password-cleartext</authentication>
+{%- for method in mail_logins %}
+      <authentication>{{ method }}</authentication>
+{%- endfor %}
     </outgoingServer>
 {%- endif %}
 {%- if let Some(port) = ports.submission %}
@@ -42,20 +48,32 @@
       <port>{{ port }}</port>
       <socketType>STARTTLS</socketType>
       <username>%EMAILADDRESS%</username>
-      <authentication>password-cleartext</authentication>
+{%- for method in mail_logins %}
+      <authentication>{{ method }}</authentication>
+{%- endfor %}
     </outgoingServer>
 {%- endif %}
   </emailProvider>
 {%- if let Some(url) = dav_url %}
   <addressBook type="carddav">
     <username>%EMAILADDRESS%</username>
-    <authentication>http-basic</authentication>
+{%- for method in dav_logins %}
+    <authentication>{{ method }}</authentication>
+{%- endfor %}
     <serverURL>{{ url }}</serverURL>
   </addressBook>
   <calendar type="caldav">
     <username>%EMAILADDRESS%</username>
-    <authentication>http-basic</authentication>
+{%- for method in dav_logins %}
+    <authentication>{{ method }}</authentication>
+{%- endfor %}
     <serverURL>{{ url }}</serverURL>
   </calendar>
+{%- endif %}
+{%- if let Some((issuer, scope)) = oauth %}
+  <oAuth2>
+    <issuer>{{ issuer }}</issuer>
+    <scope>{{ scope }}</scope>
+  </oAuth2>
 {%- endif %}
 </clientConfig>

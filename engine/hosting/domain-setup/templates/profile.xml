@@ -7,7 +7,8 @@
   <key>PayloadIdentifier</key><string>estafette.mail.{{ profile_uuid }}</string>
   <key>PayloadUUID</key><string>{{ profile_uuid }}</string>
   <key>PayloadDisplayName</key><string>{{ address }}</string>
-  <key>PayloadDescription</key><string>Sets up the mail account {{ address }}.</string>
+  <key>PayloadDescription</key><string>Sets up the mail account {{ address }}.
+{%- if needs_app_password %} Enter an app password when you are asked for a password.{% endif %}</string>
 {%- if let Some(name) = hosts.service_name %}
   <key>PayloadOrganization</key><string>{{ name }}</string>
 {%- endif %}

@@ -20,7 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// The interval between passes over a shard. They find the accounts that have failed or have moved here.
 const PASS_INTERVAL: Duration = Duration::from_secs(3600);
 /// The progress is stored after so many emails.
-const STEP_EMAILS: u32 = 256;
+const STEP_EMAILS: u64 = 256;
 /// A smaller message counts with this size, because each costs a seek.
 const EMAIL_MIN_BYTES: u64 = 4096;
 /// Messages up to this size are parsed here. The cache of structures would store a row for each.
@@ -75,57 +75,67 @@ impl Extractor {
         Ok(Done)
     }
 
+    /// An email whose message cannot be read does not hold up the older ones. The stored progress stays above
+    /// it, so that the next pass tries it again.
     async fn examine_account(self: &Arc<Self>, at: AccountRef) -> Result<(), Error> {
         let store = self.mail.store().clone();
         let progress = spawn_blocking(move || extracted::examined_from(&store, at)).await??;
         let mut below = progress.unwrap_or(EmailId(u64::MAX));
-        while below != FINISHED {
-            for _ in 0..STEP_EMAILS {
-                match self.examine_next(at, below).await? {
-                    Some(id) => below = id,
-                    None => return Ok(()),
-                }
-                if below == FINISHED {
-                    break;
-                }
-            }
-            self.commit(at, ExtractionAction::Examined(below)).await?;
+        if below == FINISHED {
+            return Ok(());
         }
-        Ok(())
+        let mut result = Ok(());
+        let mut examined = 0_u64;
+        while let Some((id, content)) = self.email_below(at, below).await? {
+            let began = Instant::now();
+            match self.examine_email(at, id, &content).await {
+                Ok(true) => {}
+                Ok(false) => return Ok(()),
+                Err(error @ Error::Message(_)) => result = Err(error),
+                Err(error) => return Err(error),
+            }
+            below = id;
+            examined += 1;
+            if result.is_ok() && examined.is_multiple_of(STEP_EMAILS) {
+                self.commit(at, ExtractionAction::Examined(below)).await?;
+            }
+            let rate = self.settings.get().old_mail_rate.bytes().max(1);
+            let micros = content.size.max(EMAIL_MIN_BYTES).saturating_mul(1_000_000) / rate;
+            sleep_until(began + Duration::from_micros(micros)).await;
+        }
+        result?;
+        self.commit(at, ExtractionAction::Examined(FINISHED)).await
     }
 
-    /// Examines the next email, and takes as long as the rate demands. Returns the new progress, or `None` if
-    /// this node is to stop.
-    async fn examine_next(
-        self: &Arc<Self>,
+    async fn email_below(
+        &self,
         at: AccountRef,
         below: EmailId,
-    ) -> Result<Option<EmailId>, Error> {
+    ) -> Result<Option<(EmailId, EmailContent)>, Error> {
+        let store = self.mail.store().clone();
+        Ok(spawn_blocking(move || extracted::email_below(&store, at, below)).await??)
+    }
+
+    /// Extracts the texts that an email lacks. Returns false if this node is to stop.
+    async fn examine_email(
+        self: &Arc<Self>,
+        at: AccountRef,
+        id: EmailId,
+        content: &EmailContent,
+    ) -> Result<bool, Error> {
         if !self.examines(at.shard) {
-            return Ok(None);
+            return Ok(false);
         }
-        let began = Instant::now();
         let extractor = Arc::clone(self);
-        let read = move || -> Result<_, Error> {
-            let Some((id, content)) = extracted::email_below(extractor.mail.store(), at, below)? else {
-                return Ok(None);
-            };
-            Ok(Some((id, extractor.lacks_texts(at, id, &content)?, content)))
-        };
+        let copy = content.clone();
         let claimant = self.mail.peers().claimant(at.account);
-        let Some((id, lacks_texts, content)) = self.places.run(claimant, read).await?? else {
-            return Ok(Some(FINISHED));
-        };
-        if lacks_texts {
-            if !self.extract_email(at, id, &content).await? {
-                return Ok(None);
-            }
-            metrics::counter!("estafette_extraction_messages_total", "mail" => "old").increment(1);
+        let lacks_texts = self.places.run(claimant, move || extractor.lacks_texts(at, id, &copy)).await?;
+        if !lacks_texts.map_err(|error| Error::Message(error.into()))? {
+            return Ok(true);
         }
-        let rate = self.settings.get().old_mail_rate.bytes().max(1);
-        let micros = content.size.max(EMAIL_MIN_BYTES).saturating_mul(1_000_000) / rate;
-        sleep_until(began + Duration::from_micros(micros)).await;
-        Ok(Some(id))
+        let is_done = self.extract_email(at, id, content).await?;
+        metrics::counter!("estafette_extraction_messages_total", "mail" => "old").increment(is_done.into());
+        Ok(is_done)
     }
 
     /// Whether an email has files and no texts. One whose message is lost counts as having none. This call

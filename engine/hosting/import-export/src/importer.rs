@@ -12,14 +12,13 @@ use crate::pass::{self, Mode, Transfer};
 use crate::{Error, mover};
 use estafette_directory::{
     Change, Directory, ImapImport, ImapImportChange, ImapImportState, ImapProgress, ImapSource, Observer,
-    SealedPassword,
+    OldServerId, SealedPassword,
 };
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
 use estafette_node::admission::{Permit, Pool, Shares};
 use estafette_node::job::{Done, Job, JobResult, Jobs};
-use estafette_types::Current;
-use estafette_types::{AccountId, DomainId};
+use estafette_types::{AccountId, Current};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -57,8 +56,8 @@ pub(crate) enum Work {
     Import(u64, AccountId),
     /// The move of an account in this batch.
     Move(u64, AccountId),
-    /// The collection of a domain's late arrivals.
-    Collect(DomainId),
+    /// The collection of the late arrivals on an old server.
+    Collect(OldServerId),
 }
 
 /// Signals that an import job has been started.
@@ -85,6 +84,7 @@ pub struct Importer {
     keys: Arc<Keys>,
     pub(crate) places: Pool,
     pub(crate) collections: Pool,
+    pub(crate) load: Arc<mover::Load>,
     pub(crate) learner: mover::Learner,
     pub(crate) copier: Arc<dyn mover::CollectionCopier>,
 }
@@ -136,14 +136,16 @@ impl Importer {
             keys,
             places: Pool::new("imap-imports", JOBS),
             collections: Pool::new("late-arrivals", mover::COLLECTIONS),
+            load: mover::Load::new(mail.peers()),
             learner: Box::new(move |account, password| Box::pin(learn(account, password))),
             copier,
         })
     }
 
-    /// Starts running jobs and following their keys.
+    /// Starts running jobs, following their keys, and queueing the waves of old servers.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
         self.keys.start(jobs);
+        mover::start_waves(self.mail.peers(), jobs);
         let wakeup = Arc::new(Notify::new());
         self.mail.directory().observe(Arc::new(Starts(Arc::clone(&wakeup))));
         let job = Job::every("imap-import", WAKEUP_INTERVAL).woken_by(&wakeup, POLL_INTERVAL);
@@ -204,7 +206,7 @@ impl Importer {
             running.entry(work).or_insert_with(|| match work {
                 Work::Import(run, account) => tasks.spawn(Arc::clone(&self).take_turns(run, account)),
                 Work::Move(_, account) => tasks.spawn(mover::move_account(Arc::clone(&self), account)),
-                Work::Collect(domain) => tasks.spawn(mover::collect_domain(Arc::clone(&self), domain)),
+                Work::Collect(server) => tasks.spawn(mover::collect_server(Arc::clone(&self), server)),
             });
         }
         let mut failures = std::iter::from_fn(|| tasks.try_join_next()).filter_map(Result::err);

@@ -6,6 +6,7 @@ use crate::steps::HEAD_BYTES;
 use crate::transport::{COMMAND_TIMEOUT, LOGOUT_TIMEOUT, Stream, plain_response, within, within_login};
 use estafette_directory::ImapSecurity;
 use estafette_mailbox::UNIQUE_ID_MAX_BYTES;
+use estafette_model::LoginRefusal;
 use std::collections::BTreeMap;
 use std::io;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt};
@@ -19,8 +20,6 @@ const LISTING_MAX_BYTES: u64 = 32 << 20;
 const TEXT_MAX_CHARS: usize = 200;
 /// The most commands that are sent at once (RFC 2449 §6.6).
 const PIPELINED_MAX: usize = 256;
-/// The response codes of a login that may succeed later (RFC 2449 §8.1, RFC 3206).
-const TEMPORARY: [&str; 3] = ["[IN-USE]", "[LOGIN-DELAY]", "[SYS/TEMP]"];
 
 /// A session on the old server. After any error but [`Error::Rejected`] it must be dropped.
 pub(crate) struct Pop3(Stream);
@@ -35,9 +34,8 @@ pub fn listing_entry(line: &[u8]) -> Option<(u32, &str)> {
     is_valid.then_some((number, value))
 }
 
-/// Some servers report a locked maildrop without a response code.
-fn is_temporary(text: &str) -> bool {
-    TEMPORARY.iter().any(|code| text.contains(code)) || text.to_lowercase().contains("lock")
+fn is_temporary(text: &str, has_auth_code: bool) -> bool {
+    LoginRefusal::of(text, has_auth_code) == LoginRefusal::Temporary
 }
 
 impl Pop3 {
@@ -56,15 +54,17 @@ impl Pop3 {
                 Some(_) => ("AUTH PLAIN".to_owned(), answer),
                 None => (format!("USER {}", source.login), format!("PASS {password}")),
             };
+            let has_auth_code = client.offers("AUTH-RESP-CODE").await?;
             client.run(&command).await?;
             match client.run(&secret).await {
-                Err(Error::Rejected(text)) if !is_temporary(&text) => Err(Error::Pop3Denied(text)),
+                Err(Error::Rejected(text)) if is_temporary(&text, has_auth_code) => Err(Error::Connect(text)),
+                Err(Error::Rejected(text)) => Err(Error::Pop3Denied(text)),
                 other => other.map(|()| client),
             }
         };
         within_login(Box::pin(session)).await.map_err(|error| match error {
-            Error::Rejected(text) if is_temporary(&text) => Error::Connect(text),
-            Error::Connect(text) => Error::Connect(format!("POP3: {text}")),
+            Error::Rejected(text) if is_temporary(&text, false) => Error::Connect(text),
+            Error::Connect(text) if !text.starts_with("POP3: ") => Error::Connect(format!("POP3: {text}")),
             Error::Unusable(text) => Error::Unusable(format!("POP3: {text}")),
             error => error,
         })
@@ -92,9 +92,7 @@ impl Pop3 {
         numbers: &[u32],
         receive: &mut (dyn FnMut(u32, &[u8]) + Send),
     ) -> Result<(), Error> {
-        self.0.write(b"CAPA\r\n").await?;
-        let capabilities = self.optional_text().await?.unwrap_or_default();
-        let pipelines = String::from_utf8_lossy(&capabilities).lines().any(|line| line == "PIPELINING");
+        let pipelines = self.offers("PIPELINING").await?;
         for group in numbers.chunks(if pipelines { PIPELINED_MAX } else { 1 }) {
             let commands: String = group.iter().map(|number| format!("TOP {number} 0\r\n")).collect();
             self.0.write(commands.as_bytes()).await?;
@@ -105,6 +103,13 @@ impl Pop3 {
             }
         }
         Ok(())
+    }
+
+    /// Whether the server announces a capability (RFC 2449 §5).
+    async fn offers(&mut self, name: &str) -> Result<bool, Error> {
+        self.0.write(b"CAPA\r\n").await?;
+        let capabilities = self.optional_text().await?.unwrap_or_default();
+        Ok(String::from_utf8_lossy(&capabilities).lines().any(|line| line.eq_ignore_ascii_case(name)))
     }
 
     async fn run(&mut self, command: &str) -> Result<(), Error> {

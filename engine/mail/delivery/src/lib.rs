@@ -50,7 +50,7 @@ pub use accept::{
 pub use declared_metrics::METRICS;
 pub use estafette_mailstore::Author;
 pub use log::{LogDetails, RecipientDetails, summary, summary_of_blob};
-pub use loops::{forwarding_headers, relay_header};
+pub use loops::{RELAY_HEADER, forwarding_headers, relay_header};
 pub use report_address::{DMARC_REPORTS, ReportAddress, TLS_REPORTS};
 pub use user_rules::context::{Refusing, SieveFacts};
 

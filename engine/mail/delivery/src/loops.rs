@@ -23,7 +23,7 @@ const HEADERS_MAX: usize = 30;
 /// The name of the header that holds a token.
 const TOKEN_HEADER: &str = "X-Loop-Token";
 /// The name of the header that holds the token of a copy for an old server.
-const RELAY_HEADER: &str = "X-Relay-Token";
+pub const RELAY_HEADER: &str = "X-Relay-Token";
 /// The purpose from which the key of those tokens is derived.
 const RELAY_KEY: &str = "relay token";
 /// How long a token is valid. This limits its reuse by somebody who has seen a forwarded copy.

@@ -7,13 +7,15 @@
 //!   timeout and not in a recursion.
 //! - Connections and cached replies are bounded, and each customer has a share of the connections.
 
+use crate::connection::Connection;
+use crate::refusal;
 use crate::route::Tried;
 use crate::{CurrentRouter, Route, Router, Source, TlsRequirement, Transcript};
 use estafette_delivery::Verifier;
 use estafette_directory::View;
 use estafette_node::admission::{Claimant, Pool, Shares};
 use estafette_smtp::Reply;
-use estafette_smtp::client::Outcome;
+use estafette_smtp::client::{Outcome, Progress};
 use estafette_types::{Address, Domain};
 use futures_util::future::BoxFuture;
 use quick_cache::sync::Cache;
@@ -70,7 +72,7 @@ impl Callouts {
                 Err(reply) => {
                     let host = route.site();
                     let reply = reply.to_string();
-                    tracing::info!(host, reply, recipient = address.to_string(), "cannot verify a recipient");
+                    tracing::warn!(host, reply, recipient = address.to_string(), "cannot verify a recipient");
                     FAILURE_LIFETIME
                 }
             };
@@ -87,21 +89,20 @@ impl Callouts {
         let mut transcript = Transcript::default();
         let connected = router.connect(route, &source, TlsRequirement::Default, &mut tried, &mut transcript);
         let mut connection = connected.await.map_err(|failure| failure.reply)?;
-        let outcome = connection.verify(address).await;
+        let result = exists(&mut connection, address).await;
         connection.quit().await;
-        judge(outcome)
+        result
     }
 }
 
 /// Returns whether the recipient exists, or the reply if that does not tell.
-fn judge(outcome: Outcome) -> Result<bool, Reply> {
-    // The subject 7 is "security or policy" (RFC 3463 §3.8).
-    let is_unknown = |reply: &Reply| {
-        matches!(reply.code, 550 | 551 | 553) && reply.status.is_none_or(|status| status.subject != 7)
-    };
-    match outcome {
+async fn exists(connection: &mut Connection, address: &Address) -> Result<bool, Reply> {
+    match connection.verify(address).await {
         Outcome::Delivered(_) => Ok(true),
-        Outcome::Permanent(reply) if is_unknown(&reply) => Ok(false),
+        Outcome::Permanent(reply) if refusal::may_mean_unknown(&reply) => {
+            let is_general = refusal::is_general(connection, &address.domain, &reply, Progress::Recipients);
+            if is_general.await { Err(reply) } else { Ok(false) }
+        }
         Outcome::Permanent(reply) | Outcome::Transient(reply) => Err(reply),
     }
 }
@@ -113,18 +114,5 @@ impl Verifier for Callouts {
 
     fn exists<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, Option<bool>> {
         Box::pin(self.look_up(address))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_refusal_of_the_recipient_is_definite() {
-        let judged = |code, status| judge(Outcome::of(Reply::new(code, status, "text"))).ok();
-        assert_eq!(judged(250, (2, 1, 5)), Some(true));
-        assert_eq!(judged(550, (5, 1, 1)), Some(false));
-        assert_eq!([judged(550, (5, 7, 1)), judged(504, (5, 5, 2)), judged(450, (4, 2, 0))], [None; 3]);
     }
 }

@@ -12,7 +12,8 @@ use crate::transcript::Transcript;
 use bytes::{Bytes, BytesMut};
 use estafette_smtp::Reply;
 use estafette_smtp::client::{
-    Client, ClientAction, ClientConfig, Event, Exchange, Extensions, Failure, Outcome, Outgoing, Stage,
+    Client, ClientAction, ClientConfig, Event, Exchange, Extensions, Failure, Outcome, Outgoing, Progress,
+    Stage,
 };
 use estafette_types::{Address, Envelope, ForwardPath, Recipient, ReversePath};
 use futures_util::FutureExt;
@@ -37,8 +38,10 @@ pub(super) struct Sent {
     pub(super) outcomes: Vec<Outcome>,
     /// Whether the server supports DSN, and so takes over the duty to notify the sender.
     pub(super) dsn: bool,
-    /// Whether the connection closed before any reply, so that the server accepted nothing.
-    pub(super) closed_without_reply: bool,
+    /// How far the transaction came.
+    pub(super) progress: Progress,
+    /// Whether the server deferred MAIL or closed the connection instead, so that it accepted nothing.
+    pub(super) was_turned_away: bool,
     /// Whether the session failed.
     pub(super) failed: bool,
     /// Whether the transaction was aborted because the lease expired or the job was cancelled.
@@ -52,7 +55,8 @@ impl Sent {
         Sent {
             outcomes: vec![outcome; recipients],
             dsn: false,
-            closed_without_reply: false,
+            progress: Progress::Unsent,
+            was_turned_away: false,
             failed: false,
             lost: false,
         }
@@ -221,12 +225,14 @@ impl Connection {
         self.reader = Some(reader);
         self.gate = Some(Arc::clone(gate));
         self.drive(|connection| connection.ready, transcript).await;
+        let mut progress = Progress::Unsent;
         if self.ready {
             self.ready = false;
             self.heard = false;
             self.finished = None;
             self.step(Event::Mail(Box::new(message))).await;
             self.drive(|connection| connection.finished.is_some(), transcript).await;
+            progress = self.client.progress();
         }
         self.messages = self.messages.saturating_add(1);
         self.reader = None;
@@ -246,15 +252,22 @@ impl Connection {
             // A lost connection is a transient failure.
             _ => vec![Outcome::Transient(failure.unwrap_or_else(lost_connection)); recipients],
         };
-        Sent { outcomes, dsn: self.client.extensions().dsn, closed_without_reply, failed, lost: self.lost }
+        let is_mail_deferred = progress == Progress::Mail
+            && !self.timed_out
+            && outcomes.iter().all(|outcome| matches!(outcome, Outcome::Transient(_)));
+        let was_turned_away = closed_without_reply || is_mail_deferred;
+        let dsn = self.client.extensions().dsn;
+        Sent { outcomes, dsn, progress, was_turned_away, failed, lost: self.lost }
     }
 
-    /// Asks the server of a new connection whether it accepts mail from the null sender for `address`.
+    /// Asks the server whether it accepts mail from the null sender for `address`.
     pub(super) async fn verify(&mut self, address: &Address) -> Outcome {
         let to = Recipient { path: ForwardPath::Address(address.clone()), notify: None, original: None };
         let smtputf8 = !address.local.as_str().is_ascii();
         let envelope = Envelope { smtputf8, ..Envelope::new(ReversePath::Null, vec![to]) };
+        self.drive(|connection| connection.ready, &mut Transcript::default()).await;
         self.ready = false;
+        self.finished = None;
         self.step(Event::Verify(Box::new(envelope))).await;
         self.drive(|connection| connection.finished.is_some(), &mut Transcript::default()).await;
         let outcome = self.finished.take().and_then(|mut outcomes| outcomes.pop());

@@ -54,6 +54,9 @@ pub enum Error {
     /// The route with this number, from 1, would match all mail.
     #[error("entry {0} of relay.routes needs recipient_domains or sender_domains")]
     RelayRoute(usize),
+    /// The route with this number, from 1, would speak LMTP to MX hosts.
+    #[error("entry {0} of relay.routes needs a host, because its protocol is \"lmtp\"")]
+    RelayLmtp(usize),
     /// The certificate of this relay host is to be verified, but an attacker could avoid TLS.
     #[error("verify_certificate needs tls = \"required\" or \"implicit\" for the relay host {0}")]
     RelayVerification(String),

@@ -52,6 +52,7 @@ mod origin;
 mod overdue;
 pub mod policy;
 mod prepare;
+mod refusal;
 mod rewrite;
 mod route;
 mod scheduler;
@@ -75,8 +76,8 @@ pub use policy::{
 };
 pub use rewrite::rewrite_from;
 pub use route::{
-    CurrentRouter, DeliverySettings, DomainPattern, IpVersion, RelayRule, RelaySettings, RelayTarget,
-    RelayTls, Route, RouteSettings, Router, Routing, Source, Undeliverable,
+    CurrentRouter, DeliverySettings, DomainPattern, IpVersion, RelayProtocol, RelayRule, RelaySettings,
+    RelayTarget, RelayTls, Route, RouteSettings, Router, Routing, Source, Undeliverable,
 };
 pub use sender::{Sender, SenderHandle};
 pub use settings::{Schedule, Settings};

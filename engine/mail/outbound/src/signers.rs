@@ -6,6 +6,8 @@
 //! Invariants:
 //! - The author's domain signs only mail that this server wrote, or that an account submitted which may
 //!   use the From address. Every other From is unverified, also in a domain of the forwarder.
+//! - A message that returns from a list server was written by anybody. Whatever the server's account may
+//!   use, only the domain of its envelope sender vouches for it.
 //! - Neither the forwarder nor the provider aligns with an unverified From. Alignment is relaxed (RFC 7489
 //!   §3.1.1), and a From that receivers may read in different ways aligns with every domain.
 //! - The provider's registrable domain signs no `Feedback-ID` but the one that this server has written.
@@ -16,6 +18,7 @@ use crate::message_reader::MessageReader;
 use crate::origin::Origin;
 use crate::signing::{Error, Keyring};
 use bytes::Bytes;
+use estafette_delivery::RELAY_HEADER;
 use estafette_delivery::compose::Text;
 use estafette_delivery::forwarding::signed_names;
 use estafette_directory::Directory;
@@ -24,7 +27,7 @@ use estafette_message::originators;
 use estafette_mime::field_values;
 use estafette_node::admission::Claimant;
 use estafette_smtp::client::Outgoing;
-use estafette_types::{Address, Domain};
+use estafette_types::{Address, Domain, ReversePath};
 use std::sync::Arc;
 
 /// The field by which Gmail groups complaints.
@@ -63,10 +66,15 @@ impl Signers {
         let is_ham = origin.forwards_ham() && !is_marked_as_spam(header);
         let has_signed_feedback_id = has_signed_feedback_id(header);
         let provider = keyring.provider_domain();
+        let list_sender = list_sender(origin, header);
+        let is_list_ham = list_sender.is_some() && !is_marked_as_spam(header);
 
         let directory = keyring.directory().read();
-        let voucher =
-            |address: &Address| rewritten.clone().or_else(|| vouching_domain(origin, &directory, address));
+        let voucher = |address: &Address| match &rewritten {
+            Some(domain) => Some(domain.clone()),
+            None if list_sender.is_some_and(|sender| sender.domain != address.domain) => None,
+            None => vouching_domain(origin, &directory, address),
+        };
         let author = rewritten.clone().or_else(|| first_from.iter().find_map(voucher));
         if origin.keeps_sender || !(1..=AUTHORS_MAX).contains(&all_authors.len()) {
             return Signers { author, ..Signers::default() };
@@ -82,6 +90,9 @@ impl Signers {
         let mut candidates = Vec::new();
         if author.is_none() {
             candidates.extend(resent_from.iter().filter_map(voucher));
+        }
+        if is_list_ham && author.is_none() {
+            candidates.extend(list_sender.and_then(voucher));
         }
         if is_ham {
             candidates.extend(origin.group_domain(&directory));
@@ -147,6 +158,16 @@ impl Signers {
 fn addresses(header: &[u8], name: &str) -> Vec<Address> {
     let texts = field_values(header, name).next().and_then(originators).unwrap_or_default();
     texts.iter().filter_map(|text| Address::parse(text).ok()).collect()
+}
+
+/// Returns the envelope sender of a submitted message that this server has passed to another one before, as
+/// it does with a post to a list. The token needs no check, because a false one gains no signature that the
+/// account could not have had otherwise.
+fn list_sender<'a>(origin: Origin<'a>, header: &[u8]) -> Option<&'a Address> {
+    let ReversePath::Address(sender) = &origin.entry.reverse_path else { return None };
+    let has_returned =
+        origin.entry.submitter.is_some() && field_values(header, RELAY_HEADER).next().is_some();
+    has_returned.then_some(sender)
 }
 
 fn is_marked_as_spam(header: &[u8]) -> bool {

@@ -158,6 +158,11 @@ impl Index {
         self.set_accounts(changes.collect());
     }
 
+    /// The size of an account's messages at the last refresh, in bytes.
+    pub fn used_bytes(&self, account: AccountId) -> u64 {
+        self.accounts.get(account.0).map_or(0, |entry| entry.activity.used_bytes)
+    }
+
     /// The sums over the accounts of a domain, without those of its subdomains.
     pub fn usage(&self, domain: DomainId) -> DomainUsage {
         self.usage.get(&domain).copied().unwrap_or_default()

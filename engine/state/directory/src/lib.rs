@@ -144,7 +144,8 @@ pub use lookup::{Login, LoginBlock};
 pub use machine::{DirectoryMachine, Observer, StoreRows, TransactionRows};
 pub use migration::{
     AccountHome, AccountMigration, DomainState, MasterUser, MigrationChange, MigrationPhase,
-    MigrationRefusal, MoveChange, MoveStep, OldPassword, OldServer, OldService,
+    MigrationRefusal, MoveChange, MoveStep, OldPassword, OldServer, OldServerId, OldService,
+    PARALLEL_DEFAULT, PARALLEL_MAX, PARALLEL_MIN, ServerChange, Waves, WavesChange, WavesPhase,
 };
 pub use model::{
     Account, AccountAddress, Alias, AliasId, AliasOptions, CatchAll, DEFAULT_ADDRESSES, Destination,

@@ -535,6 +535,7 @@ impl Refusal {
                 | Refusal::UnknownAccount
                 | Refusal::UnknownAlias
                 | Refusal::UnknownWebhook
+                | Refusal::Migration(crate::MigrationRefusal::UnknownServer)
                 | Refusal::UnknownResponder { .. }
                 | Refusal::UnknownGrant { .. }
                 | Refusal::Owner(crate::account::owner::OwnerRefusal::UnknownScript { .. })

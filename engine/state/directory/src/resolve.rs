@@ -285,6 +285,7 @@ impl<'a> Overlay<'a> {
         }
         if self.by_state
             && self.directory.relays_unknown(domain)
+            && !self.directory.is_leaving_old_server(domain.id)
             && !Directory::is_source_routed(&address.local)
         {
             return Found::OldServer;

@@ -45,17 +45,13 @@ pub fn is_fully_indexable(content: Content<'_>, size: u64) -> Option<bool> {
 }
 
 impl Builder {
-    /// The number of its emails. The caller keeps it below 65,536.
-    pub(crate) fn len(&self) -> usize {
-        self.draft.emails.len()
-    }
-
     /// An estimate of the memory of its words, in bytes.
     pub(crate) fn memory(&self) -> usize {
         self.words.memory
     }
 
-    /// Adds an email of `size` bytes, and returns its structure unless it is unreadable.
+    /// Adds an email of `size` bytes, and returns its structure unless it is unreadable. The caller adds
+    /// fewer than 65,536.
     pub(crate) fn add(
         &mut self,
         email: EmailId,

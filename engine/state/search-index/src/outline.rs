@@ -113,6 +113,13 @@ impl NewOutlines {
         }
     }
 
+    /// Adds the outlines of other emails.
+    pub(crate) fn append(&mut self, other: NewOutlines) {
+        for (number, page) in other.0 {
+            self.0.entry(number).or_default().extend(page);
+        }
+    }
+
     /// Takes the records of ascending `emails` from the result of [`export`]. It fails if one of them
     /// was made from another blob.
     pub(crate) fn import(joined: &[u8], emails: &[(EmailId, BlobHash)]) -> Result<NewOutlines, Damaged> {

@@ -4,15 +4,15 @@
 //! segments, indexes the first gap, or turns a stale segment into a gap. The manifest is the only
 //! state, so a crash loses at most the latest steps, and those are repeated.
 
+mod build;
 mod install;
 
-use crate::builder::Builder;
-use crate::content::{Content, Source};
+use crate::content::Source;
 use crate::draft::{DamagedAt, Draft};
 use crate::error::{Damaged, Error};
 use crate::late::Late;
 use crate::manifest::{Manifest, Segment, SegmentRows, emails_in};
-use crate::outline::{self, NewOutlines};
+use crate::outline;
 use crate::rows::{self, Part};
 use estafette_mailbox::cold::{self, ColdEmail};
 use estafette_mailbox::{AccountView, Change, EMAIL_BATCH, read};
@@ -22,11 +22,7 @@ use std::ops::Range;
 
 /// The memory at which a segment is complete, in bytes.
 const MEMORY_MAX_BYTES: usize = 48 << 20;
-/// The text that one step splits into words, in bytes.
-const STEP_TEXT_BYTES: usize = 16 << 20;
-/// The size of the messages that one step reads, in bytes. Attachments yield no text.
-const STEP_MAIL_BYTES: u64 = 256 << 20;
-/// That size among cold emails, all of which must be in the cache at once.
+/// The size of the cold messages that one step reads, in bytes. All of them must be in the cache at once.
 const STEP_COLD_BYTES: u64 = 24 << 20;
 /// The changes that one step reads.
 const STEP_CHANGES: usize = 32_768;
@@ -37,22 +33,30 @@ const DROPPED_SHARE: usize = 4;
 /// The words of an email leave the index at the latest so long after the email has left, in ms.
 pub(crate) const DROPPED_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
 
-/// The sizes of segments, in emails.
+/// The sizes of segments, in emails, and the threads of a step.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     /// New mail is indexed when an ID reaches a multiple of this number. Scanning fewer emails is cheap.
     pub batch_emails: u64,
-    /// The most that one step indexes.
+    /// The most that one step indexes in each thread.
     pub step_emails: u16,
     /// The most that a merge combines.
     pub segment_emails: u16,
     /// A segment is merged with its successors once they have this many times its emails.
     pub merge_ratio: usize,
+    /// The most segments that one step builds, each in a thread.
+    pub threads: usize,
 }
 
 impl Default for Limits {
     fn default() -> Limits {
-        Limits { batch_emails: EMAIL_BATCH, step_emails: 1024, segment_emails: 4096, merge_ratio: 7 }
+        Limits {
+            batch_emails: EMAIL_BATCH,
+            step_emails: 1024,
+            segment_emails: 4096,
+            merge_ratio: 7,
+            threads: 1,
+        }
     }
 }
 
@@ -306,32 +310,6 @@ impl<'a> Writer<'a> {
             .map(Work::Merge)
             .or_else(|| self.manifest.gaps(self.view).find(is_due).map(Work::Build))
             .or_else(|| segments.iter().position(is_replaced).map(Work::Drop))
-    }
-
-    fn build(&mut self, mut range: Range<u64>, limits: Limits) -> Result<(), Error> {
-        let mut builder = Builder::default();
-        let mut mail_bytes = 0_u64;
-        let mut outlines = NewOutlines::default();
-        let mail_bytes_max = if self.has_cold(&range) { STEP_COLD_BYTES } else { STEP_MAIL_BYTES };
-        for email in emails_in(self.view, &range)? {
-            let (id, row) = email?;
-            mail_bytes = mail_bytes.saturating_add(row.size);
-            if let Some(structure) = builder.add(id, row.size, Content::of_email(self.source, id, row.blob)) {
-                outlines.add(id, &row.blob, &structure);
-            }
-            if builder.len() >= limits.step_emails.into()
-                || builder.memory() >= MEMORY_MAX_BYTES
-                || builder.text_bytes >= STEP_TEXT_BYTES
-                || mail_bytes >= mail_bytes_max
-            {
-                range.end = id.0 + 1;
-                break;
-            }
-        }
-        metrics::counter!("estafette_search_indexed_messages_total").increment(builder.len() as u64);
-        outlines.replace(self.view, &range, &mut self.batch)?;
-        self.insert(builder.finish(), range);
-        Ok(())
     }
 
     fn merge(&mut self, positions: Range<usize>) -> Result<(), Error> {

@@ -78,6 +78,8 @@ pub enum DnsPurpose {
     Autoconfig,
     /// The host that configures Outlook.
     Autodiscover,
+    /// The host and the digest of the configuration for other clients (draft-ietf-mailmaint-pacc).
+    UaAutoConfig,
     /// The location of a service for mail clients (RFC 6186, RFC 8314 §5.1).
     Srv,
     /// The domain's own host name for the manager.
@@ -102,6 +104,7 @@ impl DnsPurpose {
             DnsPurpose::TlsRpt => "TLS-RPT",
             DnsPurpose::Autoconfig => "Autoconfig",
             DnsPurpose::Autodiscover => "Autodiscover",
+            DnsPurpose::UaAutoConfig => "UA auto-config",
             DnsPurpose::Srv => "SRV",
             DnsPurpose::Manager => "Manager",
             DnsPurpose::MailHost => "Mail host",

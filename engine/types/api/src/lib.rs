@@ -55,6 +55,9 @@ mod mailbox;
 mod mailing_list;
 mod message_log;
 mod migration;
+mod old_server;
+mod old_server_check;
+mod old_server_move;
 mod openid;
 pub mod operations;
 mod own_account;
@@ -165,6 +168,12 @@ pub use migration::{
     AccountMigration, AccountMigrationQuery, AccountMigrationUpdate, DomainMigration, MigrationFinishQuery,
     MigrationStart, NewMigrationBatch, OldServer, OldServerCheck, OldServerTest, OldServerUpdate,
     OldServiceUpdate,
+};
+pub use old_server::{AddedDomain, NewOldServerDomains, OldServerDomain, OldServerInfo};
+pub use old_server_check::{MoveCheck, MoveCheckState, MoveFinding, MoveSeverity, MoveSubject};
+pub use old_server_move::{
+    ActiveMove, Attention, AttentionQuery, AttentionReason, DomainCounts, DomainOutcome, NewOldServerMove,
+    OldServerFinishQuery, OldServerMoveUpdate, OldServerProgress, OldServerProxyQuery,
 };
 pub use openid::{
     NewOpenIdBinding, OpenIdAccount, OpenIdBinding, OpenIdCallback, OpenIdOffer, OpenIdRedirect, OpenIdStart,

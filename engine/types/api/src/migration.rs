@@ -29,6 +29,8 @@ pub struct DomainMigration {
 /// The server from which a domain migrates. The master user's password is never shown.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct OldServer {
+    /// The name of a server that domains share; `null` for a domain's own server.
+    pub name: Option<String>,
     /// The name or IP address for IMAP, POP3 and submission.
     pub host: String,
     /// Its IMAP service.
@@ -45,6 +47,8 @@ pub struct OldServer {
     pub dav_url: Option<String>,
     /// The user who copies the mail of all accounts.
     pub master: Option<String>,
+    /// The form of its login names; `null` if they are the addresses.
+    pub login_format: Option<String>,
     /// The folders that are left out or renamed.
     pub folders: FolderRules,
     /// Whether it gets the mail for unknown recipients even when the domain is live.
@@ -63,11 +67,14 @@ pub struct OldServiceUpdate {
     pub security: Option<ImapSecurity>,
 }
 
-/// The body of `PATCH /domains/{domain}/migration/server`. Omitted fields are unchanged. A new server
-/// needs only `host`, and has all services with TLS on their standard ports.
+/// The settings of a new or changed old server. Omitted fields are unchanged. A new server needs only
+/// `host`, and has all services with TLS on their standard ports.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct OldServerUpdate {
+    /// The name of a shared server, which a new one needs: up to 63 of `a-z`, `0-9`, `-` and `_`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
     /// The name or IP address. Only operators can reach a private network.
     pub host: Option<String>,
     /// The protection of all services that do not give their own.
@@ -93,6 +100,10 @@ pub struct OldServerUpdate {
     pub master: Option<Option<String>>,
     /// The password of `master`.
     pub password: Option<String>,
+    /// How a login name follows from an address, such as `{local}+{domain}`; `null` if it is the address.
+    /// An account's own first login name takes precedence.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub login_format: Option<Option<String>>,
     /// The folders that are left out or renamed.
     pub folders: Option<FolderRules>,
     /// Whether it gets the mail for unknown recipients even when the domain is live.
@@ -105,19 +116,22 @@ pub struct OldServerUpdate {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct OldServerTest {
-    /// An account whose login is tried too, with the master user or its stored password.
+    /// The only account whose old mailbox is checked. By default, all unmoved accounts are.
     pub account: Option<String>,
 }
 
-/// The result of testing one service of an old server.
+/// The result of testing one service of an old server, or a finding of the check before a move.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct OldServerCheck {
-    /// `imap`, `pop3`, `submission`, `smtp`, `login` or `dav`.
+    /// `imap`, `pop3`, `submission`, `smtp`, `login` or `dav`; or the topic of `finding`.
     pub service: String,
-    /// The host and port, or the login name.
+    /// The host and port, the login name, or the first subject of `finding`.
     pub target: String,
-    /// The reason why it does not work.
+    /// The reason why it does not work; `null` for a warning.
     pub error: Option<String>,
+    /// The finding that this entry stands for.
+    #[serde(default)]
+    pub finding: Option<crate::MoveFinding>,
 }
 
 /// The body of `POST /domains/{domain}/migration/batches`. It has one of `accounts`, `csv`, `all`
@@ -139,6 +153,8 @@ pub struct NewMigrationBatch {
     pub login: Option<String>,
     /// The password there, if `accounts` has one entry.
     pub password: Option<String>,
+    /// Starts without the check before a move, and so against whatever it would find.
+    pub force: bool,
 }
 
 /// The result for one account of a batch.

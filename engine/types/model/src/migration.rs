@@ -39,6 +39,22 @@ named_enum! {
     }
 }
 
+named_enum! {
+    /// How far the move of all domains of an old server has come.
+    #[derive(Default)]
+    pub enum WavesPhase {
+        /// No move was requested, or it was cancelled.
+        #[default]
+        Idle = (0, "idle"),
+        /// The accounts are being moved, wave after wave.
+        Moving = (1, "moving"),
+        /// No account is copied. Late arrivals are still collected.
+        Paused = (2, "paused"),
+        /// Every account was tried.
+        Ended = (3, "ended"),
+    }
+}
+
 impl MigrationPhase {
     /// Whether a move has begun and not ended.
     pub fn is_active(self) -> bool {

@@ -18,6 +18,9 @@ use serde::{Deserialize, Serialize};
 /// The number of characters of a reply that are examined.
 const TEXT_MAX: usize = 1024;
 
+/// The words by which a refusal of the class "policy" or "authentication" is one to relay.
+const RELAY_WORDS: [&str; 5] = [" relay ", " relaying ", " rcpthosts ", " not a gateway ", " nonlocal "];
+
 /// The cause of a deferral or a bounce.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -73,6 +76,25 @@ impl crate::Reply {
         matches!(self.code, 452 | 552)
             && (status_of(self.status, &self.text) == Some((5, 3))
                 || words(&self.text).contains(" too many recipients "))
+    }
+
+    /// Returns whether the server says that it does not take mail for the recipient's domain from this
+    /// client. Postfix's "User unknown in relay recipient table" does not say that.
+    pub fn refuses_relaying(&self) -> bool {
+        let words = words(&self.text);
+        matches!(BounceClass::of(self.code, self.status, &self.text), Policy | Authentication)
+            && RELAY_WORDS.iter().any(|word| words.contains(word))
+    }
+
+    /// Returns whether this is the reply that OpenSMTPD gives both for an unknown user and for a domain
+    /// to which it does not relay.
+    pub fn may_refuse_relaying(&self) -> bool {
+        words(&self.text) == " invalid recipient "
+    }
+
+    /// Returns whether two replies are equal, apart from the mail addresses in them.
+    pub fn has_words_of(&self, other: &crate::Reply) -> bool {
+        self.code == other.code && self.status == other.status && words(&self.text) == words(&other.text)
     }
 }
 
@@ -203,6 +225,17 @@ mod tests {
         ] {
             assert_eq!(class(reply), expected, "{reply}");
         }
+    }
+
+    #[test]
+    fn a_refusal_to_relay_is_told_from_an_unknown_user() {
+        let refuses = |text: &'static str| crate::Reply::bare(550, text).refuses_relaying();
+        assert!(refuses("relay not permitted"));
+        assert!(refuses("5.1.2 <a@example.org>... Relaying denied"));
+        assert!(refuses("sorry, that domain isn't in my list of allowed rcpthosts (#5.7.1)"));
+        assert!(!refuses("5.1.1 Recipient address rejected: User unknown in relay recipient table"));
+        assert!(!refuses("5.7.1 <relay@example.org>: Members only"));
+        assert!(!refuses("No Such User Here"));
     }
 
     #[test]

@@ -15,4 +15,5 @@ mod tests;
 pub use config::{ClientConfig, ClientTimes, Login, TlsPolicy};
 pub use extensions::Extensions;
 pub use outgoing::{Outcome, Outgoing, Scanned, Scanning};
+pub use sending::Progress;
 pub use session::{Client, ClientAction, Event, Exchange, Failure, Stage};

@@ -10,6 +10,19 @@ use std::collections::VecDeque;
 /// The number of message bytes that are emitted before the client waits for them to drain.
 const WINDOW: usize = 256 * 1024;
 
+/// How far a transaction has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Progress {
+    /// The client has sent no command for it.
+    Unsent,
+    /// The server has not accepted MAIL.
+    Mail,
+    /// The server has accepted MAIL, but has got no message.
+    Recipients,
+    /// The client has begun to send the message.
+    Data,
+}
+
 /// A reply that is awaited.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Awaited {
@@ -63,6 +76,7 @@ pub(super) struct Sending {
     body_announced: bool,
     /// Whether the transaction only verifies its recipients.
     is_probe: bool,
+    progress: Progress,
 }
 
 impl Sending {
@@ -81,6 +95,7 @@ impl Sending {
             reading: false,
             body_announced: false,
             is_probe: false,
+            progress: Progress::Mail,
         }
     }
 
@@ -132,12 +147,18 @@ impl Sending {
         self.body.is_some()
     }
 
+    pub(super) fn progress(&self) -> Progress {
+        self.progress
+    }
+
     /// Handles a reply.
     pub(super) fn replied(&mut self, reply: Reply) -> Next {
         match self.awaited.pop_front() {
             None => return Next::ProtocolError,
             Some(Awaited::Mail) => {
-                if !reply.is_positive() {
+                if reply.is_positive() {
+                    self.progress = Progress::Recipients;
+                } else {
                     self.mail_refusal = Some(reply);
                 }
             }
@@ -184,6 +205,7 @@ impl Sending {
     }
 
     fn await_message(&mut self) {
+        self.progress = Progress::Data;
         if self.lmtp {
             self.awaited.extend(self.accepted.iter().map(|index| Awaited::Message(Some(*index))));
         } else {

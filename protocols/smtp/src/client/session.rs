@@ -3,7 +3,7 @@
 use super::config::{ClientConfig, TlsPolicy};
 use super::extensions::Extensions;
 use super::outgoing::{Outcome, Outgoing, Scanned, Unsendable};
-use super::sending::{Next, Sending, unexpected_reply};
+use super::sending::{Next, Progress, Sending, unexpected_reply};
 use crate::codec::ReplyReader;
 use crate::{Reply, ReplyClass, Secret};
 use bytes::{Bytes, BytesMut};
@@ -130,6 +130,7 @@ pub struct Client {
     tls: bool,
     /// Messages sent since EHLO.
     mails: u32,
+    progress: Progress,
     out: Vec<ClientAction>,
     /// `None` unless the driver keeps a transcript.
     exchanges: Option<Vec<Exchange>>,
@@ -145,6 +146,7 @@ impl Client {
             server: Extensions::default(),
             tls: false,
             mails: 0,
+            progress: Progress::Unsent,
             out: Vec::new(),
             exchanges: None,
         }
@@ -164,6 +166,11 @@ impl Client {
     /// Returns the extensions from the server's EHLO reply.
     pub fn extensions(&self) -> &Extensions {
         &self.server
+    }
+
+    /// Returns how far the latest transaction has come. It tells which command a refusal has answered.
+    pub fn progress(&self) -> Progress {
+        self.progress
     }
 
     /// Returns whether the latest output ends the message data. The server cannot accept the
@@ -384,6 +391,7 @@ impl Client {
         if !matches!(self.phase, Phase::Idle) {
             return;
         }
+        self.progress = Progress::Unsent;
         let recipients = message.envelope.recipients.len();
         let mode = message.mode(&self.server, self.tls, self.config.prefer_chunking);
         let mode = match mode {
@@ -401,6 +409,7 @@ impl Client {
         self.mails += 1;
         let mut sending = Sending::new(message, mode, self.config.lmtp, self.server.clone());
         let text = sending.start(is_probe);
+        self.progress = sending.progress();
         self.phase = Phase::Sending(Box::new(sending));
         self.command(text);
     }
@@ -413,6 +422,7 @@ impl Client {
 
     fn sending_replied(&mut self, mut sending: Box<Sending>, reply: Reply) {
         let next = sending.replied(reply.clone());
+        self.progress = sending.progress();
         let times = self.config.times;
         match next {
             Next::Await => {

@@ -1,17 +1,16 @@
 //! Checks the readers of the files that an import reads: `dovecot-uidlist`, a UIDL format, a
-//! passwd-file with its hashes, a table of Postfix, Courier's lists, and a CSV file of logins. Their
+//! passwd-file with its hashes, Courier's lists, and a CSV file of logins. Their
 //! memory is proportional to the input.
 
 use crate::bounded;
 use estafette_directory::password::check_imported;
+use estafette_mailfile::courier;
 use estafette_mailfile::dovecot::{PasswdEntry, UidlFormat, UidlistHeader, uidlist_line};
-use estafette_mailfile::{courier, postfix};
 use estafette_types::{Uid, UidValidity};
 
 pub(super) fn run(data: &[u8]) {
     let text = String::from_utf8_lossy(data);
     bounded(1024 * 1024 + 256 * data.len(), || {
-        assert!(postfix::table(&text).is_sorted_by(|a, b| a.line < b.line));
         assert!(!estafette_api_types::parse_logins(&text).is_ok_and(|rows| rows.is_empty()));
         for line in text.lines() {
             let _ = (UidlistHeader::parse(line), check_imported(line));

@@ -35,6 +35,7 @@ mod imap_session;
 mod imap_utf7;
 mod import_batch;
 mod import_files;
+mod inventory;
 mod jmap_email;
 mod jmap_request;
 mod join_token;
@@ -140,6 +141,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("message_log", message_log::run),
     ("message_originators", message_originators::run),
     ("import_files", import_files::run),
+    ("inventory", inventory::run),
     ("mime_decode", mime_decode::run),
     ("mime_structure", mime_structure::run),
     ("mime_words", mime_words::run),

@@ -19,7 +19,8 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 const NOW_MS: u64 = 1_790_000_000_000;
-const LIMITS: Limits = Limits { batch_emails: 1, step_emails: 1, segment_emails: 8, merge_ratio: 3 };
+const LIMITS: Limits =
+    Limits { batch_emails: 1, step_emails: 1, segment_emails: 8, merge_ratio: 3, threads: 1 };
 const ALL_KEYS: SortFields = SortFields { date: true, subject: true, addresses: true, references: true };
 const STEPS_MAX: usize = 10_000;
 

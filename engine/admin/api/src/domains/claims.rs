@@ -287,7 +287,7 @@ async fn check(
 ///
 /// # Errors
 /// If the proof is missing, or the caller may not waive it.
-pub(super) async fn prove_for_change(
+pub(crate) async fn prove_for_change(
     api: &Api,
     caller: Caller,
     id: DomainId,

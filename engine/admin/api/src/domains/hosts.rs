@@ -9,7 +9,7 @@ use estafette_types::{Domain, DomainId};
 /// The members of the request, in the order of [`HostService::ALL`].
 const FIELDS: [&str; 4] = ["manager_host", "imap_host", "pop_host", "smtp_host"];
 /// The first labels that other services use.
-const RESERVED_LABELS: [&str; 3] = ["mta-sts.", "autoconfig.", "autodiscover."];
+const RESERVED_LABELS: [&str; 4] = ["mta-sts.", "autoconfig.", "autodiscover.", "ua-auto-config."];
 
 /// Returns the commands for those of the [`FIELDS`] that differ from the present names. Only an
 /// operator in person may choose one of the server's own names.

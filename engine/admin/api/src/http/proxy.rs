@@ -29,6 +29,7 @@ const PROXY: HttpProxy<Option<Caller>> = HttpProxy::new("http", Duration::from_s
 pub fn serve_proxied(server: &Arc<Server>, jobs: &mut Jobs) {
     crate::login::sessions::serve(&server.services);
     crate::domains::connections::serve(server);
+    crate::old_servers::check::serve(server, jobs);
 
     let router = Arc::new(crate::router::build(server, ListenerKind::OtherNode, None));
     PROXY.serve(&server.mail, &router, answer);

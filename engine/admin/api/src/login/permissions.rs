@@ -83,7 +83,7 @@ fn access(directory: &Directory, account: &Account) -> wire::Access {
         domains,
         permissions: directory.permissions(id),
         sign_in_method: None,
-        on_old_server: directory.account_home(account) != estafette_directory::AccountHome::Here,
+        on_old_server: directory.login_home(account) != estafette_directory::AccountHome::Here,
     }
 }
 

@@ -2,7 +2,8 @@
 
 use super::Route;
 use crate::{
-    accounts, apply, audit, checks, cluster, domains, erasure, http, listings, login, mail, tickets, webhooks,
+    accounts, apply, audit, checks, cluster, domains, erasure, http, listings, login, mail, old_servers,
+    tickets, webhooks,
 };
 
 const MODULES: &[fn() -> Vec<Route>] = &[
@@ -68,7 +69,6 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     domains::mailing_lists::routes,
     domains::migration::routes,
     domains::migration::accounts::routes,
-    domains::migration::probe::routes,
     domains::plans::routes,
     domains::reports::routes,
     domains::service_mail::routes,
@@ -113,6 +113,11 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     mail::shaping::routes,
     mail::statistics::routes,
     mail::traces::routes,
+    old_servers::routes,
+    old_servers::check::routes,
+    old_servers::domains::routes,
+    old_servers::moves::routes,
+    old_servers::progress::routes,
     tickets::routes,
     webhooks::routes,
 ];

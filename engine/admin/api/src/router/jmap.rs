@@ -75,7 +75,7 @@ async fn allow_other_sites(request: Request, next: Next) -> Response {
 
 /// Keeps an owner from the copy of a mailbox whose original is still in use on the old server.
 pub(crate) fn require_moved(directory: &Directory, id: AccountId) -> Result<(), ApiError> {
-    if directory.account(id).is_none_or(|account| directory.account_home(account) == AccountHome::Here) {
+    if directory.account(id).is_none_or(|account| directory.login_home(account) == AccountHome::Here) {
         return Ok(());
     }
     let message = "the mailbox is still on its previous server; use IMAP or POP3 until it has moved";

@@ -4,6 +4,7 @@
 //! - No code of this crate outside this module inspects the path of a request.
 //! - Every declared operation has exactly one handler, and every handler has a declaration.
 
+mod challenge;
 mod dav;
 mod dispatch;
 mod handlers;
@@ -64,10 +65,11 @@ pub(crate) fn build(
         .clone()
         .merge(protocols.map(|web| jmap::routes(&api, &web.jmap)).unwrap_or_default())
         .merge(protocols.map(|web| dav::routes(&api, &web.dav)).unwrap_or_default())
+        .merge(challenge::routes())
         .fallback(pages::serve)
         .method_not_allowed_fallback(async || ApiError::NoSuchMethod)
         .layer(DefaultBodyLimit::max(BODY_MAX_BYTES))
-        .layer(middleware::from_fn(crate::http::authentication::challenge))
+        .layer(middleware::from_fn_with_state(api.clone(), challenge::complete))
         .layer(middleware::from_fn(subresource::refuse))
         .with_state(api)
         .merge(documents);

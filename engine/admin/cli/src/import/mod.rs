@@ -1,5 +1,6 @@
 //! `estafette import`: imports mbox files and Maildir directories into an account. The modules
-//! `dav`, `dovecot`, `imap`, `passwd` and `tables` hold the commands that import from another server.
+//! `dav`, `dovecot`, `imap`, `passwd`, `tables` and `scripts` hold the commands that import from
+//! another server.
 //!
 //! - Messages are stored unchanged, except that a bare LF becomes CRLF outside binary MIME parts.
 //! - Whatever is left out or damaged is named in the summary, and fails the command. What the source
@@ -9,11 +10,16 @@
 //! - Batches are sent one at a time, so that UIDs follow the order of the source. The next batch is
 //!   read and hashed meanwhile.
 
+pub(crate) mod accounts;
 mod dav;
 mod dovecot;
+pub(crate) mod forwarders;
 mod imap;
 mod passwd;
+pub(crate) mod quotas;
+pub(crate) mod scripts;
 mod send;
+pub(crate) mod session;
 mod sieve_folders;
 mod tables;
 
@@ -74,10 +80,10 @@ pub enum ImportCommand {
     Dav(dav::ServerArguments),
     /// Create accounts with their password hashes from a passwd-file of Dovecot
     Passwd(passwd::PasswdArguments),
-    /// Create aliases, forwards, catch-alls and domain aliases from Postfix's virtual alias table
+    /// Create aliases, forwards, catch-alls and domain aliases from an alias table of Postfix or cPanel
     Virtual(tables::TableArguments),
     /// Store the Sieve scripts of an account
-    Sieve(tables::SieveArguments),
+    Sieve(scripts::SieveArguments),
 }
 
 #[derive(Args, Debug)]

@@ -1,7 +1,6 @@
 //! The steps of the indexer that wait for nothing but a thread, and the choice of who reads a message.
 //!
-//! Accounts get one step at a time, so a large one does not hold up the others. An account into which
-//! this node is importing large batches stays in the queue until the import pauses.
+//! Accounts get one step at a time, so a large one does not hold up the others.
 
 use super::queue::{Lane, Task};
 use crate::{Error, MailStore};
@@ -31,7 +30,10 @@ const THREADS_MAX: u32 = 16;
 /// The indexer's share of the processors.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Share {
+    /// The threads while accounts change.
     threads: u32,
+    /// The threads while none does, as after an import.
+    idle_threads: u32,
     /// While accounts change, a run is followed by a pause of so many times its length.
     pause_ratio: f64,
 }
@@ -40,6 +42,7 @@ impl Share {
     fn of(cores: u32) -> Share {
         Share {
             threads: (cores / CORES_PER_THREAD).clamp(1, THREADS_MAX),
+            idle_threads: cores.min(THREADS_MAX),
             pause_ratio: (f64::from(CORES_PER_THREAD) / f64::from(cores) - 1.0).max(0.0),
         }
     }
@@ -80,13 +83,17 @@ impl MailStore {
         if waiting == 0 {
             return Ok(NotDue);
         }
-        indexer.has_changes.store(false, Ordering::Relaxed);
+        let was_busy = indexer.has_changes.swap(false, Ordering::Relaxed);
+        let allowed = if was_busy { share.threads } else { share.idle_threads };
+        let accounts = waiting.min(allowed as usize);
+        // Where few accounts wait, each gets several threads.
+        let limits = Limits { threads: allowed as usize / accounts, ..Limits::default() };
         let began = Instant::now();
-        let end = began + RUN_TIME * share.threads;
+        let end = began + RUN_TIME * allowed;
         let mut threads = Vec::new();
-        for _ in (0..share.threads).take(waiting) {
+        for _ in 0..accounts {
             let mail = Arc::clone(&self);
-            threads.push(spawn_blocking(move || mail.index_until(end)));
+            threads.push(spawn_blocking(move || mail.index_until(limits, end)));
         }
         let results = join_all(threads).await;
         // The next run finds out whether accounts are left.
@@ -104,9 +111,9 @@ impl MailStore {
 
     /// Works on the queue, and returns whether the time ran out first. After an error, the account
     /// waits for its next batch or the next sweep.
-    fn index_until(&self, end: Instant) -> Result<bool, Error> {
+    fn index_until(&self, limits: Limits, end: Instant) -> Result<bool, Error> {
         while let Some(mut turn) = self.indexer.queue.take(Lane::Local) {
-            turn.next = self.index_step(&mut turn.task)?;
+            turn.next = self.index_step(&mut turn.task, limits)?;
             if Instant::now() >= end {
                 return Ok(true);
             }
@@ -115,13 +122,12 @@ impl MailStore {
     }
 
     /// Makes a step unless it belongs to another lane. Returns the lane in which work may be left.
-    fn index_step(&self, task: &mut Task) -> Result<Option<Lane>, Error> {
+    fn index_step(&self, task: &mut Task, limits: Limits) -> Result<Option<Lane>, Error> {
         let role = match self.shards.group(task.at.shard) {
             Ok(group) if group.is_alone() => Role::OnlyReplica,
             Ok(group) if group.is_leader() => Role::Leader,
             _ => Role::Follower,
         };
-        let limits = Limits::default();
         let now_ms = now_ms();
         let next = self.with_writer(*task, |writer| {
             if let Some(review) = task.request.review.take() {
@@ -172,8 +178,8 @@ mod tests {
 
     #[test]
     fn the_indexer_takes_a_fifth_of_the_cores() {
-        assert_eq!(Share::of(2), Share { threads: 1, pause_ratio: 1.5 });
-        assert_eq!(Share::of(9), Share { threads: 1, pause_ratio: 0.0 });
+        assert_eq!(Share::of(2), Share { threads: 1, idle_threads: 2, pause_ratio: 1.5 });
+        assert_eq!(Share::of(9), Share { threads: 1, idle_threads: 9, pause_ratio: 0.0 });
         assert_eq!([32, 256].map(|cores| Share::of(cores).threads), [6, THREADS_MAX]);
     }
 

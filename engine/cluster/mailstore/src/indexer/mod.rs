@@ -104,11 +104,6 @@ impl Indexer {
         }
     }
 
-    /// Leaves the processors to an import into an account, which the indexer could not keep up with.
-    pub(crate) fn postpone(&self, at: AccountRef) {
-        self.queue.postpone(at);
-    }
-
     /// The number of accounts that are queued or in a step.
     pub(crate) fn pending(&self) -> usize {
         self.queue.pending()

@@ -11,11 +11,8 @@ use parking_lot::Mutex;
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use tokio::sync::Notify;
-
-/// How long an account is passed over after an entry of a large import.
-const IMPORT_PAUSE: Duration = Duration::from_millis(250);
 
 /// What the next step of an account waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -115,8 +112,6 @@ struct State {
     /// Every account in a lane or a turn, with the request that no turn has taken yet.
     pending: HashMap<AccountRef, Option<Request>>,
     lanes: Lanes<VecDeque<Task>>,
-    /// The accounts that are passed over, with the time of their latest import.
-    postponed: HashMap<AccountRef, Instant>,
 }
 
 /// The right to change the index of one account. Dropping it sends the account on.
@@ -176,22 +171,11 @@ impl Queue {
         self.wake(lane);
     }
 
-    /// Passes an account over in [`Lane::Local`] for a moment.
-    pub(super) fn postpone(&self, at: AccountRef) {
-        let postponed = &mut self.state.lock().postponed;
-        postponed.retain(|_, since| since.elapsed() < IMPORT_PAUSE);
-        postponed.insert(at, Instant::now());
-    }
-
     /// Takes the account that has waited longest in a lane.
     pub(super) fn take(&self, lane: Lane) -> Option<Turn<'_>> {
         let mut state = self.state.lock();
-        let State { pending, lanes, postponed } = &mut *state;
-        postponed.retain(|_, since| since.elapsed() < IMPORT_PAUSE);
-        let tasks = lanes.get_mut(lane);
-        let is_ready = |task: &Task| lane != Lane::Local || !postponed.contains_key(&task.at);
-        let mut task = tasks.remove(tasks.iter().position(is_ready)?)?;
-        let request = pending.get_mut(&task.at).and_then(Option::take);
+        let mut task = state.lanes.get_mut(lane).pop_front()?;
+        let request = state.pending.get_mut(&task.at).and_then(Option::take);
         task.request = task.request.join(request.unwrap_or_default());
         Some(Turn { queue: self, task, next: None })
     }

@@ -5,6 +5,7 @@
 //! - One command is in progress at a time, and no name or password contains a line end.
 //! - Only a permanent refusal of a password that was sent counts as a wrong password.
 
+use estafette_model::LoginRefusal;
 use estafette_sasl::encode_response;
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -16,9 +17,6 @@ pub const RESPONSES_MAX_BYTES: usize = 64 * 1024;
 const TEXT_MAX_BYTES: usize = 1024;
 /// The number of characters of a response that are kept for the log.
 const LOGGED_MAX_CHARS: usize = 200;
-/// The marks of a refusal that says nothing about the password (RFC 5530, RFC 2449 §8, RFC 3206).
-const TEMPORARY: &str =
-    "[UNAVAILABLE] [SERVERBUG] [LIMIT] [INUSE] [PRIVACYREQUIRED] [SYS/ [IN-USE] [LOGIN-DELAY] TEMPORAR";
 
 /// A protocol whose logins are proxied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,6 +60,8 @@ pub enum Step {
 enum State {
     Greeting,
     Capabilities,
+    /// The lines after the `+OK` to POP3's `CAPA`.
+    CapabilityList,
     StartTls,
     ClientAddress,
     Login,
@@ -88,6 +88,8 @@ pub struct Dialogue<'a> {
     state: State,
     /// An SMTP extension has one entry for each parameter, such as `AUTH=PLAIN`.
     capabilities: Vec<String>,
+    /// Whether a POP3 server has announced AUTH-RESP-CODE (RFC 3206 §6).
+    has_auth_code: bool,
     /// The lines of the login that have yet to be sent.
     unsent: VecDeque<Zeroizing<String>>,
 }
@@ -112,6 +114,7 @@ impl<'a> Dialogue<'a> {
             client: Some(client),
             state: State::Greeting,
             capabilities: Vec::new(),
+            has_auth_code: false,
             unsent: VecDeque::new(),
         })
     }
@@ -122,7 +125,7 @@ impl<'a> Dialogue<'a> {
         let upper = text.to_ascii_uppercase();
         let status = match self.service {
             Service::Imap => self.imap_status(&upper, &text),
-            Service::Pop3 => Some(self.pop3_status(&upper)),
+            Service::Pop3 => self.pop3_status(&upper),
             Service::Submission => self.smtp_status(&upper),
         };
         let Some(status) = status else { return Step::Read };
@@ -130,9 +133,10 @@ impl<'a> Dialogue<'a> {
         let is_imap = self.service == Service::Imap;
         match (self.state, status) {
             (State::Greeting, Status::Ok) => self.ask_capabilities(),
-            (State::Capabilities, Status::Ok) => self.proceed(),
+            (State::Capabilities | State::CapabilityList, Status::Ok) => self.proceed(),
             (State::StartTls, Status::Ok) => Step::StartTls,
             // A failed XCLIENT ends the login, because the client could otherwise send its own.
+            (State::ClientAddress, Status::Ok) if self.service == Service::Pop3 => self.proceed(),
             (State::ClientAddress, Status::Ok) if !is_imap => self.ask_capabilities(),
             (State::ClientAddress, _) if is_imap => self.proceed(),
             (State::Login, Status::Continue) if !is_sent => self.send_login(),
@@ -172,23 +176,33 @@ impl<'a> Dialogue<'a> {
             _ if self.state == State::Greeting => Status::Failed,
             ("+", _) => Status::Continue,
             ("A", "OK") => Status::Ok,
-            ("A", "NO") => refusal(upper),
+            ("A", "NO") => refusal(upper, false),
             ("A", _) | ("*", "BYE") => Status::Failed,
             _ => return None,
         })
     }
 
-    fn pop3_status(&mut self, upper: &str) -> Status {
+    fn pop3_status(&mut self, upper: &str) -> Option<Status> {
         // Dovecot greets the hosts of its `login_trusted_networks` in this way.
         if self.state == State::Greeting && upper.starts_with("+OK [XCLIENT]") {
             self.capabilities.push("XCLIENT".to_owned());
         }
-        match upper.split(' ').next() {
-            Some("+OK") => Status::Ok,
-            Some("+") => Status::Continue,
-            Some("-ERR") => refusal(upper),
+        Some(match (self.state, upper.split(' ').next()) {
+            (State::Capabilities, Some("+OK")) => {
+                self.state = State::CapabilityList;
+                return None;
+            }
+            // A server need not know `CAPA`.
+            (State::Capabilities, Some("-ERR")) | (State::CapabilityList, Some(".")) => Status::Ok,
+            (State::CapabilityList, name) => {
+                self.has_auth_code |= name == Some("AUTH-RESP-CODE");
+                return None;
+            }
+            (_, Some("+OK")) => Status::Ok,
+            (_, Some("+")) => Status::Continue,
+            (_, Some("-ERR")) => refusal(upper, self.has_auth_code),
             _ => Status::Failed,
-        }
+        })
     }
 
     fn smtp_status(&mut self, upper: &str) -> Option<Status> {
@@ -201,7 +215,7 @@ impl<'a> Dialogue<'a> {
             (Some("235"), State::Login) => Status::Ok,
             (Some("220" | "250"), state) if state != State::Login => Status::Ok,
             (Some("334"), _) => Status::Continue,
-            (Some("535"), _) => Status::Refused,
+            (Some("535"), _) if !upper.starts_with("535 4.") => refusal(upper, false),
             _ => Status::Failed,
         })
     }
@@ -218,6 +232,9 @@ impl<'a> Dialogue<'a> {
     fn ask_capabilities(&mut self) -> Step {
         let command = match self.service {
             Service::Imap if !self.needs_starttls => "a CAPABILITY".to_owned(),
+            // Dovecot ends the connection after some refusals, so this cannot be asked afterwards. What the
+            // greeting has offered stays.
+            Service::Pop3 if !self.needs_starttls => return self.send(State::Capabilities, "CAPA"),
             Service::Imap | Service::Pop3 => return self.proceed(),
             Service::Submission => format!("EHLO {}", self.hostname),
         };
@@ -292,8 +309,11 @@ impl<'a> Dialogue<'a> {
     }
 }
 
-fn refusal(upper: &str) -> Status {
-    if TEMPORARY.split(' ').any(|mark| upper.contains(mark)) { Status::Failed } else { Status::Refused }
+fn refusal(response: &str, has_auth_code: bool) -> Status {
+    match LoginRefusal::of(response, has_auth_code) {
+        LoginRefusal::Credentials => Status::Refused,
+        LoginRefusal::Temporary | LoginRefusal::Denied => Status::Failed,
+    }
 }
 
 #[cfg(test)]
@@ -333,11 +353,32 @@ mod tests {
     fn only_a_refused_password_is_wrong() {
         for (lines, expected) in [
             ("+OK|-ERR", "STLS|failed"),
-            ("+OK|+OK|-ERR [AUTH] no", "STLS|USER ann|failed"),
-            ("+OK|+OK|+OK|-ERR [IN-USE] no", "STLS|USER ann|PASS pw|failed"),
-            ("+OK|+OK|+OK|-ERR no", "STLS|USER ann|PASS pw|rejected"),
+            ("+OK|+OK|-ERR|-ERR [AUTH] no", "STLS|CAPA|USER ann|failed"),
+            ("+OK|+OK|-ERR|+OK|-ERR [IN-USE] no", "STLS|CAPA|USER ann|PASS pw|failed"),
+            ("+OK|+OK|-ERR|+OK|-ERR Unable to lock maildrop", "STLS|CAPA|USER ann|PASS pw|failed"),
+            ("+OK|+OK|+OK|TOP|.|+OK|-ERR no", "STLS|CAPA|USER ann|PASS pw|rejected"),
+            ("+OK|+OK|+OK|AUTH-RESP-CODE|.|+OK|-ERR no", "STLS|CAPA|USER ann|PASS pw|failed"),
+            ("+OK|+OK|+OK|AUTH-RESP-CODE|.|+OK|-ERR [AUTH] no", "STLS|CAPA|USER ann|PASS pw|rejected"),
         ] {
             assert_eq!(run(Service::Pop3, true, "pw", lines).unwrap(), expected);
+        }
+        for (service, last, expected) in [
+            (Service::Imap, "a NO [AUTHENTICATIONFAILED] no", "rejected"),
+            (Service::Imap, "a NO Login failed", "rejected"),
+            (Service::Imap, "a NO [ALERT] Too many simultaneous connections", "failed"),
+            (Service::Imap, "a NO [OVERQUOTA] no", "failed"),
+            (Service::Submission, "535 5.7.8 Error: authentication failed", "rejected"),
+            (Service::Submission, "535 5.7.8 Error: authentication failed: generic failure", "failed"),
+            (Service::Submission, "535 4.7.0 no", "failed"),
+        ] {
+            let before = match service {
+                Service::Imap => "* OK|* CAPABILITY AUTH=PLAIN|a OK|+",
+                _ => "220 a|250 AUTH PLAIN|334",
+            };
+            assert!(
+                run(service, false, "pw", &format!("{before}|{last}")).unwrap().ends_with(expected),
+                "{last}"
+            );
         }
         assert_eq!(run(Service::Imap, false, "pw", "* PREAUTH").unwrap(), "failed");
         for password in ["", "a\r\nb", "a\0b"] {

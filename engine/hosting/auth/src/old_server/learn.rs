@@ -66,7 +66,7 @@ impl Authenticator {
     fn password_for_copy(&self, account: &Account, server: &OldServer, login: &OldLogin) -> Option<Change> {
         let key = self.peers.directory().data_key();
         let directory = self.peers.directory().read();
-        if directory.account_home(account) == AccountHome::Here {
+        if directory.login_home(account) == AccountHome::Here {
             return None;
         }
         if server.master.is_some() {

@@ -21,7 +21,7 @@ use crate::sessions::{is_sending_restricted, proxied_revocation};
 use crate::{Authenticator, Credentials, Outcome, Proof, SessionLogin, count_login};
 use connection::Lent;
 use dialogue::{OldLogin, Service};
-use estafette_directory::{Account, AccountHome, AppProtocol, Directory, DomainState, OldServer};
+use estafette_directory::{Account, AccountHome, AppProtocol, Directory, OldServer};
 use estafette_node::admission::{Permit, Shares};
 use estafette_node::{OldServerLease, Peers};
 use estafette_reactor::{Peer, Revocation, RevocationSignal};
@@ -80,11 +80,11 @@ impl Target {
 
 type Checked = Result<(Box<Target>, OldSession), Outcome>;
 
-/// The migrating domain of an address that is the login name of no account, not even a deleted one.
+/// The domain whose old server may know an address that names no account, not even a deleted one.
 fn domain_of_unknown(directory: &Directory, name: &str) -> Option<DomainId> {
     let address = Address::parse(name).ok()?;
     let domain = directory.domain_named(&address.domain)?;
-    let is_served = domain.state == DomainState::Migrating && !directory.is_suspended(domain.id);
+    let is_served = directory.has_logins_on_old_server(domain.id) && !directory.is_suspended(domain.id);
     (is_served && directory.login(name).is_none() && !directory.is_retired_login(domain.id, &address.local))
         .then_some(domain.id)
 }
@@ -148,7 +148,7 @@ impl Authenticator {
         let name = credentials.authcid.trim();
         let account = directory.login(name).map(|login| login.account);
         let domain = match &account {
-            Some(account) if directory.account_home(account) == AccountHome::Here => None,
+            Some(account) if directory.login_home(account) == AccountHome::Here => None,
             Some(account) => account.domain.filter(|_| directory.block(account).is_none()),
             None => domain_of_unknown(&directory, name),
         };

@@ -1,7 +1,9 @@
-//! Outlook's Autodiscover: the XML protocol (MS-OXDSCLI), and the JSON request that locates it.
+//! Autodiscover: the XML protocols of Outlook (MS-OXDSCLI) and of ActiveSync (MS-ASCMD §2.2.1.1), and
+//! the JSON request that locates a protocol. None of them can name an OAuth issuer.
 //!
 //! The parser expands no entities other than the predefined ones, and does not recurse.
 
+use crate::autoconfig::public::Offer;
 use crate::autoconfig::{Ports, Public, XML, document, parse_address};
 use askama::Template;
 use axum::Json;
@@ -21,14 +23,28 @@ use std::sync::Arc;
 pub const REQUEST_MAX_BYTES: usize = 16 * 1024;
 pub(crate) const PATH: &str = "/autodiscover/autodiscover.xml";
 const OUTLOOK_SCHEMA: &str = "//schemas.microsoft.com/exchange/autodiscover/outlook/responseschema/2006a";
+const MOBILESYNC_SCHEMA: &str =
+    "//schemas.microsoft.com/exchange/autodiscover/mobilesync/responseschema/2006";
+const NOT_HOSTED: &str = "This server does not host the domain.";
+
+/// The schema of the response that a client accepts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Schema {
+    /// The settings of IMAP, POP3 and SMTP.
+    Outlook,
+    /// The URL of ActiveSync.
+    MobileSync,
+    /// One that this server does not have.
+    Other,
+}
 
 /// An Autodiscover request (MS-OXDSCLI §2.2.3).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
     /// The address whose settings the client wants.
     pub address: Address,
-    /// False if the client accepts only another response schema, such as that of ActiveSync.
-    pub accepts_outlook_schema: bool,
+    /// The response that the client accepts. It is that of Outlook if the request names none.
+    pub schema: Schema,
 }
 
 impl Request {
@@ -65,8 +81,13 @@ impl Request {
                 _ => {}
             }
         }
-        let accepts_outlook_schema = schema.is_none_or(|schema| schema.ends_with(OUTLOOK_SCHEMA));
-        Some(Request { address: address?, accepts_outlook_schema })
+        let schema = match schema {
+            None => Schema::Outlook,
+            Some(name) if name.ends_with(OUTLOOK_SCHEMA) => Schema::Outlook,
+            Some(name) if name.ends_with(MOBILESYNC_SCHEMA) => Schema::MobileSync,
+            Some(_) => Schema::Other,
+        };
+        Some(Request { address: address?, schema })
     }
 }
 
@@ -76,6 +97,13 @@ struct Settings<'a> {
     address: &'a str,
     /// The type, host name, port and encryption of each protocol, in order of preference.
     protocols: Vec<(&'static str, &'a str, u16, &'static str)>,
+}
+
+#[derive(Template)]
+#[template(path = "autodiscover_mobilesync.xml")]
+struct MobileSync<'a> {
+    address: &'a str,
+    url: &'a str,
 }
 
 /// An error, which is sent with the HTTP status 200 (MS-OXDSCLI §2.2.4.1.1.3).
@@ -89,15 +117,20 @@ struct Failure {
 /// Answers an XML request.
 pub(crate) async fn settings(State(public): State<Arc<Public>>, body: Bytes) -> Response {
     let failure = |code, message| document(XML, &Failure { code, message });
-    let Some(Request { address, accepts_outlook_schema }) = Request::parse(&body) else {
+    let Some(Request { address, schema }) = Request::parse(&body) else {
         return failure(600, "Invalid Request");
     };
-    if !accepts_outlook_schema {
-        return failure(601, "Provider is not available");
-    }
-    let Some(hosts) = public.hosts_for(&address.domain) else {
-        return failure(500, "This server does not host the domain.");
+    let gateway = match (schema, public.activesync_url()) {
+        (Schema::Outlook, _) => None,
+        (Schema::MobileSync, Some(url)) => Some(url),
+        (Schema::MobileSync | Schema::Other, _) => return failure(601, "Provider is not available"),
     };
+    let Some(Offer { hosts, .. }) = public.offer_for(&address.domain) else {
+        return failure(500, NOT_HOSTED);
+    };
+    if let Some(url) = gateway {
+        return document(XML, &MobileSync { address: &address.to_string(), url: &url });
+    }
     let imap = hosts.imap.as_str();
     let pop = hosts.pop.as_str();
     let smtp = hosts.smtp.as_str();
@@ -136,17 +169,21 @@ fn parameter(query: &str, name: &str) -> String {
     percent_decode_str(value).decode_utf8_lossy().into_owned()
 }
 
-/// Points the client at the XML protocol, which is the only one that this server has.
+/// Points the client at the XML protocol, or at the ActiveSync gateway.
 fn locate(public: &Public, address: &str, protocol: &str) -> Response {
     let error = |status: StatusCode, code: &str, message: &str| {
         (status, Json(BTreeMap::from([("ErrorCode", code), ("ErrorMessage", message)]))).into_response()
     };
-    let url = public.url(PATH).filter(|_| protocol.eq_ignore_ascii_case("AutodiscoverV1"));
-    let Some(url) = url else {
-        return error(StatusCode::BAD_REQUEST, "InvalidProtocol", "Only AutodiscoverV1 is supported.");
+    let known = [("AutodiscoverV1", public.url(PATH)), ("ActiveSync", public.activesync_url())];
+    let offered: BTreeMap<&str, String> =
+        known.into_iter().filter_map(|(name, url)| Some((name, url?))).collect();
+    let Some((name, url)) = offered.iter().find(|(name, _)| protocol.eq_ignore_ascii_case(name)) else {
+        let names: Vec<&str> = offered.keys().copied().collect();
+        let message = format!("The supported protocols are: {}.", names.join(", "));
+        return error(StatusCode::BAD_REQUEST, "InvalidProtocol", &message);
     };
     if !Address::parse(address).is_ok_and(|address| public.hosts(&address.domain)) {
-        return error(StatusCode::NOT_FOUND, "InvalidUser", "This server does not host the domain.");
+        return error(StatusCode::NOT_FOUND, "InvalidUser", NOT_HOSTED);
     }
-    Json(BTreeMap::from([("Protocol", "AutodiscoverV1"), ("Url", url.as_str())])).into_response()
+    Json(BTreeMap::from([("Protocol", *name), ("Url", url.as_str())])).into_response()
 }

@@ -1,5 +1,6 @@
 //! Thunderbird's autoconfig (draft-ietf-mailmaint-autoconfig) and Apple's configuration profile.
 
+use crate::autoconfig::public::Offer;
 use crate::autoconfig::{
     ClientHosts, Ports, Public, XML, document, domain_after, host, not_hosted, parse_address,
 };
@@ -25,6 +26,11 @@ struct Autoconfig<'a> {
     hosts: &'a ClientHosts,
     ports: Ports,
     dav_url: Option<String>,
+    /// The values of `<authentication>` for the mail protocols and for DAV, in order of preference.
+    mail_logins: Vec<&'static str>,
+    dav_logins: Vec<&'static str>,
+    /// The issuer and the scopes. A client finds the endpoints, and registers itself, through the issuer.
+    oauth: Option<(&'a str, String)>,
 }
 
 #[derive(Template)]
@@ -40,21 +46,37 @@ struct Profile<'a> {
     account_uuid: String,
     https_port: Option<u16>,
     dav_accounts: [(&'a str, String); 2],
+    /// A profile can name no issuer, so its description says which password works.
+    needs_app_password: bool,
 }
 
-/// Serves autoconfig. The address takes precedence over the host name, because Thunderbird also asks
-/// the domain of the MX host about the provider's other domains.
+/// Returns the domain that a request is about, whose host name may begin with `label`. The address takes
+/// precedence, because Thunderbird also asks the domain of the MX host about the provider's other domains.
+pub(crate) fn requested_domain(parameters: &Parameters, headers: &HeaderMap, label: &str) -> Option<Domain> {
+    match parameters.emailaddress.as_deref().and_then(|address| address.rsplit_once('@')) {
+        Some((_, domain)) => Domain::parse(domain.trim()).ok(),
+        None => host(headers).map(|host| domain_after(&format!("{label}."), &host).unwrap_or(host)),
+    }
+}
+
+/// Serves autoconfig. OAuth comes first, because a client skips a method that it cannot use.
 pub(crate) async fn autoconfig(
     State(public): State<Arc<Public>>,
     headers: HeaderMap,
     Query(parameters): Query<Parameters>,
 ) -> Response {
-    let domain = match parameters.emailaddress.as_deref().and_then(|address| address.rsplit_once('@')) {
-        Some((_, domain)) => Domain::parse(domain.trim()).ok(),
-        None => host(&headers).map(|host| domain_after("autoconfig.", &host).unwrap_or(host)),
+    let Some(domain) = requested_domain(&parameters, &headers, "autoconfig") else { return not_hosted() };
+    let Some(Offer { hosts, logins }) = public.offer_for(&domain) else { return not_hosted() };
+    let methods = |password: &'static str| -> Vec<&'static str> {
+        let token = logins.oauth.is_some().then_some("OAuth2");
+        token.into_iter().chain(logins.offers_password().then_some(password)).collect()
     };
-    let hosts = domain.as_ref().and_then(|domain| public.hosts_for(domain));
-    let Some((domain, hosts)) = domain.zip(hosts) else { return not_hosted() };
+    let oauth = logins.oauth.as_ref().map(|oauth| {
+        // Without a refresh token, the user would have to sign in whenever an access token expires.
+        let offline =
+            if oauth.scopes.iter().any(|scope| scope == "offline_access") { "" } else { " offline_access" };
+        (oauth.issuer.as_str(), oauth.scopes.join(" ") + offline)
+    });
     document(
         XML,
         &Autoconfig {
@@ -62,6 +84,9 @@ pub(crate) async fn autoconfig(
             hosts: &hosts,
             ports: public.ports(),
             dav_url: public.url_at(&hosts.web, "/dav/"),
+            mail_logins: methods("password-cleartext"),
+            dav_logins: methods("http-basic"),
+            oauth,
         },
     )
 }
@@ -78,7 +103,7 @@ pub(crate) async fn apple_profile(
         let hint = "Add your address to the URL: ?emailaddress=name@example.org\n";
         return (StatusCode::BAD_REQUEST, hint).into_response();
     };
-    let Some(hosts) = public.hosts_for(&address.domain) else { return not_hosted() };
+    let Some(Offer { hosts, logins }) = public.offer_for(&address.domain) else { return not_hosted() };
     let ports = public.ports();
     let address = address.to_string();
     let imap = ports.imaps.map(|port| ("EmailTypeIMAP", port));
@@ -99,6 +124,7 @@ pub(crate) async fn apple_profile(
         account_uuid: uuid("account", &address),
         https_port: ports.https,
         dav_accounts: ["CardDAV", "CalDAV"].map(|protocol| (protocol, uuid(protocol, &address))),
+        needs_app_password: logins.needs_app_password,
     };
     let download = [(header::CONTENT_DISPOSITION, "attachment; filename=\"mail.mobileconfig\"")];
     (download, document(PROFILE, &profile)).into_response()

@@ -1,17 +1,20 @@
 //! The server's public names, and the documents that announce them: MTA-STS policies and the
-//! configuration of mail clients (Thunderbird, Outlook and Apple Mail).
+//! configuration of mail clients (Thunderbird, Outlook, Apple Mail and others).
 //!
 //! All documents are served without a login. They depend on the domain of an address and never on
 //! its local part, so they do not reveal whether an account exists.
 
 pub mod autodiscover;
 mod clients;
+mod logins;
 mod mta_sts;
 mod public;
+pub(crate) mod user_agent;
 
 #[cfg(test)]
 mod tests;
 
+pub use logins::OAuth;
 pub use mta_sts::MtaStsPolicy;
 pub use public::{ClientHosts, Ports, Public, Settings};
 
@@ -30,6 +33,7 @@ const XML: &str = "text/xml; charset=utf-8";
 pub fn router(public: &Arc<Public>) -> Router {
     let mut router = autoconfig_paths()
         .route("/.well-known/mta-sts.txt", get(mta_sts::policy))
+        .route(user_agent::PATH, get(user_agent::serve))
         .route("/mail/profile.mobileconfig", get(clients::apple_profile))
         .route("/autodiscover/autodiscover.json", get(autodiscover::by_query))
         .route("/autodiscover/autodiscover.json/v1.0/{address}", get(autodiscover::by_path));

@@ -1,7 +1,9 @@
 //! The `[public]` section of the settings, and the names and ports that follow from it.
 
 use crate::autoconfig::MtaStsPolicy;
+use crate::autoconfig::logins::Logins;
 use estafette_directory::{Directory, HostService, View};
+use estafette_egress::https_url;
 use estafette_types::{Current, Domain, DomainId, settings};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -50,6 +52,11 @@ settings! {
         /// The announced port of HTTPS.
         #[scope(Cluster)]
         pub https_port: u16 = HTTPS_PORT,
+        /// The URL of an ActiveSync gateway, which Autodiscover announces to phones. Its path is usually
+        /// `/Microsoft-Server-ActiveSync`. If empty, none is announced; the server itself has no ActiveSync.
+        #[scope(Cluster),
+            must_be("an https URL without a login, or empty", |url| url.is_empty() || is_public_url(url))]
+        pub activesync_url: String = String::new(),
     }
 }
 
@@ -60,6 +67,11 @@ fn is_host_name(name: &str) -> bool {
 /// The name often begins with `_spf`, which a host name cannot.
 fn is_spf_name(name: &str) -> bool {
     name.is_ascii() && is_host_name(&name.replace('_', "x"))
+}
+
+/// Phones send their passwords to the URL. Anybody can read it, and [`https_url`] refuses a login in it.
+fn is_public_url(url: &str) -> bool {
+    https_url(url).is_some_and(|(url, _)| url.starts_with("https://"))
 }
 
 fn are_mx_hosts(names: &[String]) -> bool {
@@ -117,13 +129,19 @@ pub struct ClientHosts {
     pub service_name: Option<String>,
 }
 
+/// What the documents say about one domain.
+pub(crate) struct Offer {
+    pub(crate) hosts: ClientHosts,
+    pub(crate) logins: Logins,
+}
+
 /// The public names of the server, in lower-case ASCII without a final dot. The methods that read
 /// the directory must not be called under its lock.
 #[derive(Debug)]
 pub struct Public {
     node: String,
     names: Current<Names>,
-    directory: View,
+    pub(super) directory: View,
 }
 
 /// What follows from the settings.
@@ -134,6 +152,7 @@ struct Names {
     mx: Vec<String>,
     spf_include: String,
     ports: Ports,
+    activesync_url: Option<String>,
 }
 
 fn ascii(name: &str) -> String {
@@ -157,7 +176,14 @@ impl Names {
             https: port(settings.https_port),
         };
         let spf_include = settings.spf_include.trim_end_matches('.').to_ascii_lowercase();
-        Names { hostname: hostname.unwrap_or_else(|| node.to_owned()), mx, spf_include, ports }
+        let activesync_url = https_url(&settings.activesync_url).map(|(url, _)| url);
+        Names {
+            hostname: hostname.unwrap_or_else(|| node.to_owned()),
+            mx,
+            spf_include,
+            ports,
+            activesync_url,
+        }
     }
 }
 
@@ -181,6 +207,11 @@ impl Public {
     /// The name that the SPF records of hosted domains should include, if there is one.
     pub fn spf_include(&self) -> Option<String> {
         Some(self.names.get().spf_include.clone()).filter(|name| !name.is_empty())
+    }
+
+    /// The URL of the ActiveSync gateway, if there is one.
+    pub(crate) fn activesync_url(&self) -> Option<String> {
+        self.names.get().activesync_url.clone()
     }
 
     /// The announced ports.
@@ -239,10 +270,12 @@ impl Public {
         ClientHosts { imap, pop, smtp, web, service_name: brand.name.map(str::to_owned) }
     }
 
-    /// The host names for a domain or domain alias; `None` if it is not hosted, or is only a claim.
-    pub(crate) fn hosts_for(&self, name: &Domain) -> Option<ClientHosts> {
+    /// Describes a domain or domain alias; `None` if it is not hosted, or is only a claim.
+    pub(crate) fn offer_for(&self, name: &Domain) -> Option<Offer> {
         let directory = self.directory.read();
-        Some(self.client_hosts(&directory, Some(directory.proven_domain(name)?.id)))
+        let domain = directory.proven_domain(name)?;
+        let hosts = self.client_hosts(&directory, Some(domain.id));
+        Some(Offer { hosts, logins: Logins::of(&directory, domain.customer) })
     }
 
     pub(crate) fn hosts(&self, domain: &Domain) -> bool {

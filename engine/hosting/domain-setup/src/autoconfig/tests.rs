@@ -20,6 +20,16 @@ fn names_default_to_the_host_name_of_the_node() {
 }
 
 #[test]
+fn the_gateway_needs_https_and_no_login() {
+    let is_valid =
+        |url: &str| Settings { activesync_url: url.to_owned(), ..Settings::default() }.validate().is_ok();
+    assert!(is_valid("") && is_valid("https://sync.example.net:8443/Microsoft-Server-ActiveSync"));
+    for url in ["sync.example.net", "http://sync.example.net/", "https://ann:secret@sync.example.net/"] {
+        assert!(!is_valid(url), "{url}");
+    }
+}
+
+#[test]
 fn the_policy_id_follows_the_content_only() {
     let policy = |mode, hosts: [&str; 2]| {
         MtaStsPolicy::new(MtaSts { mode, max_age_seconds: 86_400 }, hosts.map(str::to_owned).to_vec())

@@ -144,7 +144,12 @@ impl Checker<'_> {
                 DnsPurpose::MtaSts => self.mta_sts(record, report).await,
                 DnsPurpose::MtaStsHost => self.policy_host(record, report).await,
                 DnsPurpose::TlsRpt => self.tls_rpt(record, report).await,
-                DnsPurpose::Autoconfig | DnsPurpose::Autodiscover => self.alias(record, report).await,
+                DnsPurpose::UaAutoConfig if record.kind == "TXT" => {
+                    self.user_agent_digest(record, report).await
+                }
+                DnsPurpose::Autoconfig | DnsPurpose::Autodiscover | DnsPurpose::UaAutoConfig => {
+                    self.alias(record, report).await
+                }
                 DnsPurpose::Manager | DnsPurpose::MailHost => self.domain_host(record, report).await,
                 DnsPurpose::Tlsa => self.tlsa(record, report).await,
                 DnsPurpose::Srv => self.srv(record, report).await,

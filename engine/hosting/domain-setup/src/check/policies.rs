@@ -1,4 +1,4 @@
-//! Checks DKIM keys, and the policies of DMARC, MTA-STS and TLS-RPT.
+//! Checks DKIM keys, the policies of DMARC, MTA-STS and TLS-RPT, and the digest of the configuration.
 
 use super::{Checker, RECORDS_MAX, Report, kind};
 use crate::DkimState;
@@ -147,6 +147,25 @@ impl Checker<'_> {
             |text: &str| tag(text, "rua").is_some_and(|list| list.split(',').map(str::trim).all(is_uri));
         if found.is_some_and(|text| !has_addresses(&text)) {
             report.wrong(kind("tls-rpt-address"), "rua= must list mailto: or https: addresses.", REPLACE);
+        }
+        Ok(())
+    }
+
+    /// One matching record is enough, so that the next digest can be published beside the present one.
+    pub(super) async fn user_agent_digest(
+        &self,
+        record: &DnsRecord,
+        report: &mut Report,
+    ) -> Result<(), DnsError> {
+        report.0.found = self.net.resolver().txt(&record.name).await?.records;
+        let expected = record.values.first().map_or("", String::as_str);
+        let matches =
+            |text: &String| ["v", "a", "d"].iter().all(|name| tag(text, name) == tag(expected, name));
+        if report.0.found.is_empty() {
+            self.absent_text(record, report).await;
+        } else if !report.0.found.iter().any(matches) {
+            let message = "The digest is not that of the present configuration, so mail clients ignore it.";
+            report.warn(kind("digest-stale"), message, REPLACE);
         }
         Ok(())
     }

@@ -179,7 +179,24 @@ impl Checker<'_> {
                 "End it with ~all or -all.",
             );
         }
+        if expansion.dynamic.is_empty() {
+            self.old_server(&rules, report);
+        }
         self.coverage(&rules, &expansion, report)
+    }
+
+    /// This is only a warning, because the old server may send from another address.
+    fn old_server(&self, rules: &[Rule], report: &mut Report) {
+        let mut addresses = self.setup.old_server.clone();
+        addresses.retain(|address| self.net.guard().check(*address).is_ok() && !authorizes(rules, *address));
+        if !addresses.is_empty() {
+            let terms = addresses.iter().copied().map(spf_term).collect::<Vec<_>>().join(" ");
+            report.warn(
+                kind("spf-old-server").with("addresses", joined(&addresses)).with("terms", &terms),
+                format!("The record does not authorize the old server at {}.", joined(&addresses)),
+                format!("If it sends from there, keep {terms} until the domain is live."),
+            );
+        }
     }
 
     fn coverage(

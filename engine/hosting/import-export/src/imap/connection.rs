@@ -7,13 +7,12 @@ use crate::Error;
 use crate::transport::{COMMAND_TIMEOUT, LOGOUT_TIMEOUT, Stream, plain_response, within, within_login};
 use estafette_directory::{ImapSecurity, ImapSource};
 use estafette_egress::Net;
+use estafette_model::LoginRefusal;
 use std::io;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt};
 
 /// The maximum size of a response without its literals, and of the literals before the login.
 const LINES_MAX_BYTES: u64 = 64 * 1024;
-/// The response codes of a login that may succeed later (RFC 5530).
-const TEMPORARY: [&str; 3] = ["[UNAVAILABLE]", "[INUSE]", "[LIMIT]"];
 
 /// Takes the untagged responses of commands.
 pub(super) type Receiver<'a> = &'a mut (dyn FnMut(Response) -> Result<(), Error> + Send);
@@ -92,7 +91,9 @@ impl Client {
         };
         self.send(&[command]).await?;
         match self.exchange(answer, &mut |_| Ok(())).await?.pop().flatten() {
-            Some(text) if TEMPORARY.iter().any(|code| text.starts_with(code)) => Err(Error::Connect(text)),
+            Some(text) if LoginRefusal::of(&text, false) == LoginRefusal::Temporary => {
+                Err(Error::Connect(text))
+            }
             Some(text) => Err(Error::Login(text)),
             None => Ok(()),
         }

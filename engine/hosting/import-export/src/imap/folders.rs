@@ -296,6 +296,37 @@ impl Client {
         Ok(shared.into_iter().collect())
     }
 
+    /// Asks for a `STATUS` item that the server may not know, and returns the values that it sends.
+    pub(super) async fn status_items(
+        &mut self,
+        folders: &[&Folder],
+        item: &str,
+    ) -> Result<Vec<String>, Error> {
+        // A server may end the connection after many invalid commands, so the first is sent alone.
+        let (first, rest) = folders.split_at(folders.len().min(1));
+        let mut values = Vec::new();
+        for group in first.chunks(1).chain(rest.chunks(PIPELINED_MAX)) {
+            let command = |folder: &&Folder| {
+                [b"STATUS ", &quote(&folder.raw)[..], b" (", item.as_bytes(), b")"].concat()
+            };
+            self.send(&group.iter().map(command).collect::<Vec<_>>()).await?;
+            let mut receive = |response| {
+                if let Some([_, items]) = data(&response, "STATUS")
+                    && values.len() < folders.len()
+                {
+                    values.extend(
+                        items.get(item).and_then(Value::text).map(|text| format!("{text:.SHOWN_MAX_CHARS$}")),
+                    );
+                }
+                Ok(())
+            };
+            if self.finish(&mut receive).await?.iter().any(Option::is_some) {
+                break;
+            }
+        }
+        Ok(values)
+    }
+
     /// Reads the counters of folders.
     pub(super) async fn count(&mut self, mut folders: Vec<&mut Folder>) -> Result<(), Error> {
         folders.retain(|folder| !folder.raw.iter().any(u8::is_ascii_control));

@@ -89,6 +89,17 @@ impl<'a> Session<'a> {
         self.client().await?.count(folders.iter_mut().collect()).await
     }
 
+    /// Returns the value of a `STATUS` item for those of the folders for which the server has one.
+    #[crate::boxed]
+    pub(crate) async fn status_items(
+        &mut self,
+        folders: &[&Folder],
+        item: &str,
+    ) -> Result<Vec<String>, Error> {
+        self.position = Position::Nowhere;
+        self.client().await?.status_items(folders, item).await
+    }
+
     /// Returns the shown names of the folders that other users may read.
     #[crate::boxed]
     pub(crate) async fn shared(&mut self, folders: &[Folder]) -> Result<Vec<String>, Error> {

@@ -5,20 +5,21 @@
 //!   domain waits for it.
 //! - A collection counts as the last one only if it began after the request to go live.
 
-use super::is_temporary;
-use crate::importer::POLL_INTERVAL;
+use super::load::{Place, Purpose};
+use super::{is_temporary, scan_interval};
 use crate::pass::{Mode, Transfer};
 use crate::{Error, Importer};
-use estafette_directory::{AccountMigration, ImapProgress, MoveStep};
+use estafette_directory::{AccountMigration, Directory, DomainState, ImapProgress, MoveStep, OldServerId};
 use estafette_node::admission::{Permit, Shares};
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, DomainId};
 use parking_lot::Mutex;
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 /// The most collections that one node runs at once. They do not wait behind long copies.
 pub(crate) const COLLECTIONS: Shares = Shares::new(16, 6);
@@ -29,10 +30,11 @@ const INTERVAL_MAX: Duration = Duration::from_secs(60);
 const REJECTED_INTERVAL: Duration = Duration::from_secs(900);
 /// The longest collection. The next one continues its work.
 const COLLECTION_TIMEOUT: Duration = Duration::from_secs(300);
-/// The most collections that are started before the accounts are ranked again.
-const ROUND_MAX: usize = 256;
 /// The attempts at a last collection, whose failure would void those of all other accounts.
 const LAST_ATTEMPTS: u32 = 3;
+/// The time between the request to go live and the last collection, in which the old server delivers the
+/// mail that the nodes have just passed to it.
+const LAST_DELAY: Duration = Duration::from_secs(5);
 
 /// The latest collection of an account on this node.
 #[derive(Clone, Copy)]
@@ -62,43 +64,68 @@ fn urgency(row: &AccountMigration, latest: Option<Latest>, now_ms: u64) -> u128 
     100 * waited.as_millis() / interval.as_millis()
 }
 
-/// The accounts of a domain whose collection is due, the most urgent first.
-fn due(importer: &Importer, domain: DomainId, latest: &BTreeMap<AccountId, Latest>) -> Vec<AccountId> {
-    let directory = importer.mail.directory().read();
-    let now_ms = now_ms();
-    let mut due = Vec::new();
-    let finishing_ms = directory.old_server(domain).and_then(|server| server.finishing_ms);
-    for (account, row) in directory.migrations_of(domain).filter(|(_, row)| row.copied) {
-        let latest = latest.get(&account).copied();
-        let is_last = Some(row.collected_ms) < finishing_ms && !matches!(latest, Some(Latest::Running));
-        let urgency = if is_last { u128::MAX } else { urgency(row, latest, now_ms) };
-        if urgency >= 100 {
-            due.push((std::cmp::Reverse(urgency), account));
-        }
-    }
-    drop(directory);
-    due.sort_unstable();
-    due.into_iter().map(|(_, account)| account).collect()
+/// The accounts of an old server whose collection is due.
+#[derive(Default)]
+struct Ranking {
+    due: Vec<(Reverse<u128>, AccountId)>,
+    /// The number of accounts that were examined.
+    examined: usize,
 }
 
-/// Collects for the moved accounts of a domain whose shards this node leads, until the task is aborted.
-pub(crate) async fn collect_domain(importer: Arc<Importer>, domain: DomainId) {
+impl Ranking {
+    /// Ranks the accounts, the most urgent first. It locks the directory for one domain at a time.
+    async fn of(importer: &Importer, server: OldServerId, latest: &BTreeMap<AccountId, Latest>) -> Ranking {
+        let view = importer.mail.directory();
+        let domains: Vec<DomainId> = {
+            let directory = view.read();
+            let all = directory.domains_of_old_server(server);
+            all.filter(|domain| domain.state == DomainState::Migrating).map(|domain| domain.id).collect()
+        };
+        let mut ranking = Ranking::default();
+        for domain in domains {
+            ranking.add(&view.read(), domain, latest);
+            tokio::task::coop::consume_budget().await;
+        }
+        ranking.due.sort_unstable();
+        ranking
+    }
+
+    fn add(&mut self, directory: &Directory, domain: DomainId, latest: &BTreeMap<AccountId, Latest>) {
+        let now_ms = now_ms();
+        let finishing_ms = directory.finishing_ms(domain);
+        for (account, row) in directory.migrations_of(domain) {
+            self.examined += 1;
+            let latest = latest.get(&account).copied();
+            let is_last = Some(row.collected_ms) < finishing_ms && !matches!(latest, Some(Latest::Running));
+            let urgency = if is_last { u128::MAX } else { urgency(row, latest, now_ms) };
+            if row.copied && urgency >= 100 {
+                self.due.push((Reverse(urgency), account));
+            }
+        }
+    }
+}
+
+/// Collects for the moved accounts of an old server whose shards this node leads, until the task is aborted.
+pub(crate) async fn collect_server(importer: Arc<Importer>, server: OldServerId) {
     let mut tasks = JoinSet::new();
     let mut latest = BTreeMap::new();
     loop {
-        for account in due(&importer, domain, &latest) {
-            if tasks.len() >= ROUND_MAX {
+        let ranking = Ranking::of(&importer, server, &latest).await;
+        let next_ranking = Instant::now() + scan_interval(ranking.examined);
+        for (_, account) in ranking.due {
+            if Instant::now() >= next_ranking {
                 break;
             }
             if importer.leads(account) {
+                let on_server = importer.load.acquire(server, Purpose::Collection).await;
                 let place = importer.collections.acquire(importer.mail.peers().claimant(account)).await;
                 latest.insert(account, Latest::Running);
-                tasks.spawn(collect(Arc::clone(&importer), account, place));
+                tasks.spawn(collect(Arc::clone(&importer), account, (on_server, place)));
             } else {
                 latest.insert(account, Latest::Ended(Instant::now()));
             }
         }
-        sleep(POLL_INTERVAL).await;
+        sleep_until(next_ranking).await;
         while let Some(ended) = tasks.try_join_next() {
             match ended.map_err(tokio::task::JoinError::try_into_panic) {
                 Ok(one) => latest.extend([one]),
@@ -110,9 +137,17 @@ pub(crate) async fn collect_domain(importer: Arc<Importer>, domain: DomainId) {
     }
 }
 
-async fn collect(importer: Arc<Importer>, account: AccountId, _place: Permit) -> (AccountId, Latest) {
+async fn collect(
+    importer: Arc<Importer>,
+    account: AccountId,
+    _places: (Place, Permit),
+) -> (AccountId, Latest) {
     let record = || importer.mail.directory().read().account_migration(account).cloned().unwrap_or_default();
     let finishing_ms = importer.mail.directory().read().awaits_last_collection(account);
+    if let Some(requested_ms) = finishing_ms {
+        let waited = Duration::from_millis(now_ms().saturating_sub(requested_ms));
+        sleep(LAST_DELAY.saturating_sub(waited)).await;
+    }
     let progress = Mutex::default();
     let mut attempts = finishing_ms.map_or(1, |_| LAST_ATTEMPTS);
     let (error, is_rejected) = loop {

@@ -7,28 +7,40 @@
 //! Invariants:
 //! - An account is moved only by the run that has fenced it and has then found no difference.
 //! - A switch has a time limit, and a new run ends an unfinished one before it waits for a place.
+//! - A move or a collection connects to the old server only while it has a place there.
 
 mod collect;
 mod dav;
+mod load;
+mod standing;
+mod waves;
 
-pub(crate) use collect::{COLLECTIONS, collect_domain};
+pub(crate) use collect::{COLLECTIONS, collect_server};
 pub use dav::{CollectionCopier, CollectionCopy};
+pub(crate) use load::Load;
+pub use standing::{Obstacle, Standing, standings};
+pub(crate) use waves::start as start_waves;
 
 use crate::importer::{POLL_INTERVAL, REPORT_INTERVAL, Work, end_of_turn, first_turn, summary};
 use crate::pass::{Mode, Transfer};
 use crate::{Error, Importer};
-use estafette_directory::{ImapProgress, ImapSource, MigrationChange, MigrationPhase, MoveChange, MoveStep};
+use estafette_directory::{
+    Directory, DomainState, ImapProgress, ImapSource, MigrationChange, MigrationPhase, MoveChange, MoveStep,
+    OldServerId, WavesPhase,
+};
 use estafette_model::Phrase;
 use estafette_node::Error as StepError;
 use estafette_types::AccountId;
+use load::Purpose;
 use parking_lot::Mutex;
+use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 use zeroize::Zeroizing;
 
-/// The most moves of a domain that have a task on one node. The others wait in the directory.
+/// The most moves from an old server that have a task on one node. The others wait in the directory.
 const TASKS_MAX: usize = 32;
 /// The most passes before a switch.
 const PASSES_MAX: usize = 4;
@@ -44,6 +56,8 @@ const SWITCHES_MAX: u32 = 3;
 /// The wait after a temporary failure, and the most such failures in a row.
 const RETRY_DELAY: Duration = Duration::from_secs(10);
 const RETRIES_MAX: u32 = 30;
+/// The most accounts of an old server that a repeated scan examines in a second.
+const SCANNED_PER_SECOND: usize = 2000;
 
 /// Takes a password that the old server has accepted for an account.
 pub(crate) type Learner =
@@ -80,21 +94,40 @@ fn is_temporary(error: &Error) -> bool {
     }
 }
 
+/// The old server from which an account migrates.
+fn server_of(directory: &Directory, account: AccountId) -> Option<OldServerId> {
+    directory.old_server_id(directory.account(account)?.domain?)
+}
+
+/// The interval between scans of so many accounts, which keeps the cost of each second constant.
+fn scan_interval(accounts: usize) -> Duration {
+    Duration::from_secs((accounts / SCANNED_PER_SECOND) as u64).max(POLL_INTERVAL)
+}
+
 /// The moves and collections that belong on this node. Earlier batches come first.
 pub(crate) fn due(importer: &Importer) -> Vec<Work> {
-    let view = importer.mail.directory();
     let mut due = Vec::new();
-    let domains: Vec<_> = view.read().migrating_domains().collect();
-    for domain in domains {
-        let mut active = Vec::new();
-        for (account, row) in view.read().migrations_of(domain).filter(|(_, row)| row.phase.is_active()) {
-            let urgency = (row.phase != MigrationPhase::Switching, row.phase == MigrationPhase::Queued);
-            active.push((urgency, row.batch, account));
+    let mut active: BTreeMap<OldServerId, Vec<_>> = BTreeMap::new();
+    {
+        let directory = importer.mail.directory().read();
+        for (account, row) in directory.active_moves() {
+            let Some(server) = server_of(&directory, account) else { continue };
+            let is_queued = row.phase == MigrationPhase::Queued;
+            if !is_queued || directory.waves(server).phase != WavesPhase::Paused {
+                let urgency = (row.phase != MigrationPhase::Switching, is_queued);
+                active.entry(server).or_default().push((urgency, row.batch, account));
+            }
         }
-        active.sort_unstable();
-        let own = active.into_iter().filter(|(.., account)| importer.leads(*account));
+        for (server, _) in directory.all_old_servers() {
+            if directory.domains_of_old_server(server).any(|domain| domain.state == DomainState::Migrating) {
+                due.push(Work::Collect(server));
+            }
+        }
+    }
+    for mut moves in active.into_values() {
+        moves.sort_unstable();
+        let own = moves.into_iter().filter(|(.., account)| importer.leads(*account));
         due.extend(own.take(TASKS_MAX).map(|(_, batch, account)| Work::Move(batch, account)));
-        due.push(Work::Collect(domain));
     }
     due
 }
@@ -118,10 +151,18 @@ async fn take_turns(importer: &Importer, account: AccountId) -> Result<(), StepE
             claimed.step(MoveStep::Wait).await?;
             continue;
         }
+        let Some(server) = importer.unpaused_server(account) else { break };
+        let _on_server = importer.load.acquire(server, Purpose::Copy).await;
         let place = importer.places.acquire(importer.mail.peers().claimant(account)).await;
+        if importer.unpaused_server(account).is_none() {
+            break;
+        }
         let claimed = Move::claim(importer, account, run).await?;
         let making_way = async {
-            end_of_turn(&place, turn).await;
+            tokio::select! {
+                () = end_of_turn(&place, turn) => {}
+                () = importer.paused(account) => {}
+            }
             while matches!(importer.active_move(account), Some((MigrationPhase::Switching, _))) {
                 sleep(POLL_INTERVAL).await;
             }
@@ -141,6 +182,19 @@ impl Importer {
     async fn learn(&self, transfer: Transfer<'_>) {
         if transfer.source.master.is_none() {
             (self.learner)(transfer.account, Zeroizing::new(transfer.password.to_owned())).await;
+        }
+    }
+
+    /// The old server of an account, unless its copies are paused.
+    fn unpaused_server(&self, account: AccountId) -> Option<OldServerId> {
+        let directory = self.mail.directory().read();
+        server_of(&directory, account).filter(|server| directory.waves(*server).phase != WavesPhase::Paused)
+    }
+
+    /// Waits until the copies from an account's old server are paused.
+    async fn paused(&self, account: AccountId) {
+        while self.unpaused_server(account).is_some() {
+            sleep(POLL_INTERVAL).await;
         }
     }
 

@@ -2,6 +2,8 @@
 //! second one with the next MX host or address.
 //!
 //! - A failure to reach the second server changes no result of the first.
+//! - A deferral of MAIL on a used connection is no result, because many servers limit the messages of a
+//!   session in that way. Only the reply on a new connection counts.
 //! - Recipients beyond a server's limit for one transaction get no result, and so stay due. At least
 //!   one recipient of each job gets a result.
 
@@ -10,6 +12,7 @@ use crate::connection::{Connection, Sent};
 use crate::message_reader::{HELD_BYTES, MessageReader};
 use crate::origin::Origin;
 use crate::prepare::{Prepared, prepare};
+use crate::refusal;
 use crate::route::Tried;
 use crate::scheduler::Place;
 use crate::shaping::{Claim, Flow, Scope, SiteKey};
@@ -160,6 +163,8 @@ impl Job<'_> {
                     attempt.tried.deferred(&connection);
                     Box::pin(connection.quit()).await;
                     Box::pin(self.second_session(&mut attempt, &mut outcomes, transcript)).await;
+                } else if sent.was_turned_away {
+                    Box::pin(connection.quit()).await;
                 } else {
                     let domain = domain.clone();
                     let source = attempt.source.clone();
@@ -186,10 +191,11 @@ impl Job<'_> {
                 Box::pin(connection.quit()).await;
             } else if connection.is_alive().await {
                 let sent = self.send_on(&mut connection, &attempt.body, indexes, transcript).await?;
-                // If the server closed the idle connection, retry on a new one.
-                if !sent.closed_without_reply {
+                if !sent.was_turned_away {
                     return Ok(Ok((connection, sent)));
                 }
+                transcript.note("Trying again on a new connection");
+                Box::pin(connection.quit()).await;
             }
         }
         let mut connection = match self.connect(attempt, transcript).await {
@@ -319,8 +325,32 @@ impl Job<'_> {
             let header = relay_header(context.acceptor.directory(), &copy.to, message.body.clone());
             message.body.insert(0, header);
         }
-        let sent = connection.send((message, reader), gate, transcript).await;
-        if sent.lost { Err(Error::LeaseLost(self.key)) } else { Ok(sent) }
+        let mut sent = connection.send((message, reader), gate, transcript).await;
+        if sent.lost {
+            return Err(Error::LeaseLost(self.key));
+        }
+        if self.to_old_server {
+            Box::pin(self.defer_general_refusals(connection, indexes, &mut sent)).await;
+        }
+        Ok(sent)
+    }
+
+    /// Turns the refusals of an old server into deferrals if they concern this node or the whole domain.
+    async fn defer_general_refusals(&self, connection: &mut Connection, indexes: &[u32], sent: &mut Sent) {
+        for (to, outcome) in envelope(self.order, indexes).recipients.iter().zip(&mut sent.outcomes) {
+            if let (ForwardPath::Address(address), Outcome::Permanent(reply)) = (&to.path, &*outcome)
+                && refusal::is_general(connection, &address.domain, reply, sent.progress).await
+            {
+                tracing::warn!(
+                    queue_id = %self.queue_id(),
+                    host = connection.host(),
+                    reply = reply.to_string(),
+                    recipient = address.to_string(),
+                    "the other server of the domain refuses mail from this node; the message waits"
+                );
+                *outcome = Outcome::Transient(reply.clone());
+            }
+        }
     }
 
     /// Returns the header fields for the recipient at `index`, if it is a member of a mailing list.

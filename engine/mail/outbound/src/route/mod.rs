@@ -9,6 +9,7 @@
 
 mod dial;
 mod lookup;
+mod probe;
 mod relay;
 mod settings;
 mod sts_cache;
@@ -18,7 +19,7 @@ mod tests;
 mod unreachable;
 
 pub(crate) use dial::Tried;
-pub use relay::{DomainPattern, RelayRule, RelayTarget, RelayTls};
+pub use relay::{DomainPattern, RelayProtocol, RelayRule, RelayTarget, RelayTls};
 pub use settings::{DeliverySettings, IpVersion, RelaySettings, RouteSettings, Routing};
 pub(crate) use target::Peer;
 pub use target::Route;
@@ -287,27 +288,6 @@ impl Router {
     /// Whether a relay host takes the mail that no route names.
     pub fn has_relay(&self) -> bool {
         self.table.routing.relay.is_some()
-    }
-
-    /// Opens a session with the relay host of `routing`, logs in and quits. It sends no mail. Returns what
-    /// has worked, in a sentence.
-    ///
-    /// # Errors
-    /// A sentence that says what has failed.
-    #[crate::boxed]
-    pub async fn test_relay(net: Net, routing: Routing) -> Result<String, String> {
-        let relay = routing.relay.clone().ok_or("relay.host is empty")?;
-        let login = if relay.login.is_some() { "The login was accepted." } else { "No login was tried." };
-        let route = Route::relay(&net, relay).map_err(|error| error.to_string())?;
-        let router = Router::new(net, routing).map_err(|error| error.to_string())?;
-        let source = Source::default();
-        let mut tried = Tried::default();
-        let mut transcript = Transcript::default();
-        let connected = router.connect(&route, &source, TlsRequirement::Default, &mut tried, &mut transcript);
-        let connection = connected.await.map_err(|failure| failure.reply.to_string())?;
-        let result = format!("Connected to {} (TLS: {}). {login}", route.site(), connection.tls());
-        connection.quit().await;
-        Ok(result)
     }
 
     fn delivery(&self) -> &DeliverySettings {

@@ -33,6 +33,17 @@ pub enum RelayTls {
     Implicit,
 }
 
+/// The protocol that a relay host speaks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum RelayProtocol {
+    /// SMTP (RFC 5321).
+    #[default]
+    Smtp,
+    /// LMTP (RFC 2033).
+    Lmtp,
+}
+
 /// A relay host (smarthost).
 #[derive(Clone, PartialEq, Eq)]
 pub struct RelayTarget {
@@ -40,6 +51,8 @@ pub struct RelayTarget {
     pub host: String,
     /// The TCP port.
     pub port: u16,
+    /// The protocol on that port.
+    pub protocol: RelayProtocol,
     /// The use of TLS.
     pub tls: RelayTls,
     /// Whether [`RelayTls::Required`] and [`RelayTls::Implicit`] verify the certificate with the system's CAs.
@@ -66,6 +79,7 @@ impl fmt::Debug for RelayTarget {
         f.debug_struct("RelayTarget")
             .field("host", &self.host)
             .field("port", &self.port)
+            .field("protocol", &self.protocol)
             .field("tls", &self.tls)
             .field("verify_certificate", &self.verify_certificate)
             .field("authorities", &self.authorities)
@@ -84,6 +98,7 @@ impl RelayTarget {
         RelayTarget {
             host: host.into(),
             port,
+            protocol: RelayProtocol::Smtp,
             tls: RelayTls::StartTls,
             verify_certificate: false,
             authorities: None,
@@ -99,6 +114,7 @@ impl RelayTarget {
     /// Returns the SMTP client's configuration.
     pub(super) fn client(&self) -> ClientConfig {
         let mut config = ClientConfig::new(self.hostname.clone());
+        config.lmtp = self.protocol == RelayProtocol::Lmtp;
         config.tls = match self.tls {
             RelayTls::None => TlsPolicy::Never,
             RelayTls::StartTls => TlsPolicy::Opportunistic,
@@ -198,6 +214,12 @@ impl RelayRule {
                 || domain.is_some_and(|domain| patterns.iter().any(|pattern| pattern.matches(domain)))
         };
         lists(&self.recipients, Some(recipient)) && lists(&self.senders, sender)
+    }
+}
+
+impl SettingValue for RelayProtocol {
+    fn kind() -> Kind {
+        Kind::Choice(&["smtp", "lmtp"])
     }
 }
 

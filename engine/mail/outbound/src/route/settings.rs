@@ -1,6 +1,6 @@
 //! The `[relay]` and `[delivery]` sections of the settings file.
 
-use super::relay::{DomainPattern, RelayRule, RelayTarget, RelayTls};
+use super::relay::{DomainPattern, RelayProtocol, RelayRule, RelayTarget, RelayTls};
 use crate::Error;
 use estafette_smtp::client::ClientTimes;
 use estafette_types::setting::{Kind, SettingValue};
@@ -63,6 +63,9 @@ settings! {
         /// The relay host as "host:port". If empty, this mail is delivered directly.
         #[scope(Cluster)]
         pub host: String = String::new(),
+        /// The protocol of that host: "smtp", or "lmtp" for a list server or a mail store.
+        #[scope(Cluster)]
+        pub protocol: RelayProtocol = RelayProtocol::Smtp,
         /// The use of TLS, as in `relay.tls`.
         #[scope(Cluster)]
         pub tls: RelayTls = RelayTls::StartTls,
@@ -201,6 +204,7 @@ impl Routing {
         let password =
             password.map_err(|source| Error::RelayPassword { path: route.password_file, source })?;
         Ok(Some(RelayTarget {
+            protocol: route.protocol,
             tls: route.tls,
             verify_certificate: route.verify_certificate,
             authorities: Some(route.ca).filter(|path| !path.as_os_str().is_empty()),
@@ -228,7 +232,7 @@ impl RelaySettings {
     /// [`Error::RelayPort`] if a host has no valid port, and [`Error::RelayDomain`] or
     /// [`Error::RelayRoute`] if the domains of a route are invalid or missing. [`Error::RelayPassword`]
     /// if a password file cannot be read. [`Error::RelayVerification`] if a certificate is to be verified
-    /// although TLS is optional.
+    /// although TLS is optional. [`Error::RelayLmtp`] if a route for LMTP has no host.
     pub fn routing(&self, hostname: &str, delivery: &DeliverySettings) -> Result<Routing, Error> {
         let mut routing = Routing { delivery: delivery.clone(), ..Routing::new(hostname) };
         let RelaySettings {
@@ -262,6 +266,9 @@ impl RelaySettings {
             let senders = parse(&route.sender_domains)?;
             if recipients.is_empty() && senders.is_empty() {
                 return Err(Error::RelayRoute(number));
+            }
+            if route.protocol == RelayProtocol::Lmtp && route.host.is_empty() {
+                return Err(Error::RelayLmtp(number));
             }
             let relay = routing.relay(route)?;
             routing.rules.push(RelayRule { recipients, senders, relay });

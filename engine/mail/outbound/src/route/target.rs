@@ -1,7 +1,7 @@
 //! A route: the hosts that take mail for a domain, and the TLS policy for each of them.
 
 use super::lookup::Exchangers;
-use super::relay::RelayTarget;
+use super::relay::{RelayProtocol, RelayTarget};
 use super::sts_cache::Sts;
 use super::unreachable::{Path, Unreachable};
 use crate::Error;
@@ -112,6 +112,11 @@ impl Route {
     /// Returns whether the mail goes to a relay host.
     pub fn is_relay(&self) -> bool {
         self.as_relay().is_some()
+    }
+
+    /// Returns whether the host speaks LMTP.
+    pub(crate) fn is_lmtp(&self) -> bool {
+        self.as_relay().is_some_and(|relay| relay.protocol == RelayProtocol::Lmtp)
     }
 
     /// Returns whether the operator has named the host, which exempts it from the guard.

@@ -57,6 +57,7 @@ impl Scheduler {
                 name: site.name.clone(),
                 pool: site.pool.clone(),
                 max_connections: u32::try_from(*connections).unwrap_or(u32::MAX),
+                messages_per_connection: self.context.settings.shaper.settings().messages_per_connection,
                 ..SiteReport::default()
             }),
             Place::Local | Place::Late => None,

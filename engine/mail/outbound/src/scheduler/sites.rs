@@ -131,10 +131,9 @@ impl Sites {
             Place::Relay(_, connections) => *connections,
             Place::Local | Place::Late => LOCAL_JOBS,
         };
-        let messages_per_connection = u32::MAX;
         Allowance {
             connections,
-            messages_per_connection,
+            messages_per_connection: self.shaper.settings().messages_per_connection,
             interval: None,
             not_before: None,
             is_contended: false,

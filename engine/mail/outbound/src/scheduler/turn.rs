@@ -19,6 +19,9 @@ use tokio::time::Instant;
 
 /// The number of recipients per transaction that every server must accept (RFC 5321 §4.5.3.1.8).
 const TRANSACTION_RECIPIENTS: usize = 100;
+/// The same for LMTP. Mailman refuses a whole message with one reply instead of one for each recipient, so
+/// a transaction with several would wait for the others until its timeout.
+const LMTP_RECIPIENTS: usize = 1;
 /// The number of turns between two looks at the scheduler's events.
 const TURNS_MAX: usize = 256;
 /// The time after which no further turn begins. Each reads an entry, which may have a thousand
@@ -55,12 +58,14 @@ pub(super) fn target(place: &Place, lane: &Lane) -> Target {
     }
 }
 
-/// Chooses the recipients of `lane` for one job, and adds those of other lanes that `joins` allows.
+/// Chooses the recipients of `lane` for one job, and adds those of other lanes that `joins` allows. A remote
+/// job has at most `recipients_max`.
 fn choose(
     entry: &Entry,
     lane: &Lane,
     claimed: &BTreeSet<u32>,
     now_ms: u64,
+    recipients_max: usize,
     joins: impl Fn(&Lane) -> bool,
 ) -> Choice {
     let mut choice = Choice::default();
@@ -77,7 +82,7 @@ fn choose(
     };
     let fits = |indexes: &[u32], index| {
         let is_alike = indexes.first().is_none_or(|first| origin(*first) == origin(index));
-        !claimed.contains(&index) && (is_local || (is_alike && indexes.len() < TRANSACTION_RECIPIENTS))
+        !claimed.contains(&index) && (is_local || (is_alike && indexes.len() < recipients_max))
     };
     for (index, recipient) in entry.pending().filter(|_| entry.control.hold.is_none()) {
         let own = entry.lane(index, recipient);
@@ -176,9 +181,11 @@ impl Scheduler {
         if !lane.is_late && self.keep_slowed(&own, &lane, &slow_downs, now) {
             return;
         }
+        let is_lmtp = route.as_ref().is_some_and(Route::is_lmtp);
+        let recipients_max = if is_lmtp { LMTP_RECIPIENTS } else { TRANSACTION_RECIPIENTS };
         let found = match self.recorder.is_stalled(lane.shard, now) {
             true => Ok(Found::Blocked),
-            false => self.find(place, &lane, id, now, now_ms),
+            false => self.find(place, &lane, id, recipients_max, now, now_ms),
         };
         if matches!(found, Ok(Found::Blocked)) {
             self.sites.keep_turn(&lane);
@@ -226,6 +233,7 @@ impl Scheduler {
         place: &Place,
         lane: &LaneRef,
         id: EntryId,
+        recipients_max: usize,
         now: Instant,
         now_ms: u64,
     ) -> Result<Found, Error> {
@@ -245,8 +253,8 @@ impl Scheduler {
         let none = BTreeSet::new();
         // One transaction serves all domains that go to the same relay host.
         let joins = |other: &Lane| matches!(place, Place::Relay(..)) && self.place_of(other).0 == *place;
-        let choice =
-            choose(&entry, &lane.lane, active.map_or(&none, |active| &active.claimed), now_ms, joins);
+        let claimed = active.map_or(&none, |active| &active.claimed);
+        let choice = choose(&entry, &lane.lane, claimed, now_ms, recipients_max, joins);
         let is_closed = active.is_some_and(|active| active.is_ending || !active.hold.is_good());
         if choice.indexes.is_empty() || is_closed {
             if choice.has_more || is_closed {
@@ -382,11 +390,14 @@ mod tests {
             entry(["a@x.example", "b@y.example", "c@x.example", "d@x.example"].map(recipient).into());
         entry.control.retries.insert(3, estafette_queue::Retry { attempts: 1, next_ms: 900 });
         let lane = entry.lane(0, &entry.recipients[0]);
-        let choice =
-            |claimed: &[u32], joins| choose(&entry, &lane, &claimed.iter().copied().collect(), 5, |_| joins);
+        let choice = |claimed: &[u32], joins| {
+            choose(&entry, &lane, &claimed.iter().copied().collect(), 5, 9, |_| joins)
+        };
         assert_eq!(choice(&[], false), Choice { indexes: vec![0, 2], has_more: false, later_ms: Some(900) });
         assert_eq!(choice(&[], true).indexes, [0, 1, 2]);
         assert_eq!(choice(&[0, 2], true), Choice { indexes: vec![], has_more: true, later_ms: Some(900) });
-        assert_eq!(choose(&entry, &entry.local_lane(), &BTreeSet::new(), 5, |_| true), Choice::default());
+        assert_eq!(choose(&entry, &entry.local_lane(), &BTreeSet::new(), 5, 9, |_| true), Choice::default());
+        let single = choose(&entry, &lane, &BTreeSet::new(), 5, 1, |_| true);
+        assert_eq!(single, Choice { indexes: vec![0], has_more: true, later_ms: Some(900) });
     }
 }

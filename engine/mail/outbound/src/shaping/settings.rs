@@ -20,7 +20,8 @@ settings! {
         /// The maximum number of connections from the whole cluster to one destination.
         #[scope(Cluster), at_least(1)]
         pub connections: u32 = 10,
-        /// The number of messages after which a connection is closed.
+        /// The number of messages after which a connection is closed. It also applies to relay hosts and
+        /// old servers.
         #[scope(Cluster), at_least(1)]
         pub messages_per_connection: u32 = 100,
         /// The maximum rate from the whole cluster to one destination. 0 means no limit.

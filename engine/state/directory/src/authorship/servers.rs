@@ -13,7 +13,7 @@ use crate::openid::OpenIdChange;
 use crate::policy::permissions::Right;
 use crate::resolve::Node;
 use crate::store::tables::{Directory, Record, RecordName};
-use crate::{MigrationChange, OldServer};
+use crate::{MigrationChange, OldServer, OldServerId};
 use estafette_model::{FormerStaffSetting, StaffSettingKind};
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, CustomerId, DomainId};
@@ -59,7 +59,7 @@ impl Directory {
         Some(match server {
             LoginServer::IdentityProvider => self.openid_provider(Some(customer))?.settings.issuer.clone(),
             LoginServer::Ldap => self.ldap_source(customer)?.settings.url.clone(),
-            LoginServer::Old(domain) => hosts_of(self.old_server(domain)?),
+            LoginServer::Old(domain) => hosts_of(self.old_server_by_id(OldServerId::OfDomain(domain))?),
         })
     }
 
@@ -111,7 +111,7 @@ impl Draft<'_> {
                 (*id, LoginServer::IdentityProvider, new.settings.issuer.clone())
             }
             Record::LdapSource(id, new) => (*id, LoginServer::Ldap, new.settings.url.clone()),
-            Record::OldServer(id, new) => {
+            Record::OldServer(OldServerId::OfDomain(id), new) => {
                 (self.directory.customer_of_domain(*id)?, LoginServer::Old(*id), hosts_of(new))
             }
             _ => return None,

@@ -8,7 +8,7 @@
 
 use super::planner::Planner;
 use super::tombstone::Review;
-use crate::migration::{AccountMigration, DomainState, MigrationPhase, OldServer};
+use crate::migration::{AccountMigration, DomainState, Membership, MigrationPhase, OldServer, OldServerId};
 use crate::model::{Account, HostedDomain};
 use crate::store::references::IdMap;
 use crate::store::table::Owner;
@@ -27,7 +27,7 @@ pub(super) fn review_state(domain: &mut HostedDomain, review: &mut Review<'_>) {
     domain.live_until_ms = review.latest("live until", domain.live_until_ms);
 }
 
-pub(crate) fn review_server(_: &DomainId, slot: &mut Option<OldServer>, review: &mut Review<'_>) {
+pub(crate) fn review_server(_: &OldServerId, slot: &mut Option<OldServer>, review: &mut Review<'_>) {
     slot.take_if(|server| {
         server.finishing_ms = None;
         let address = OldServer { master: None, ..server.clone() };
@@ -38,6 +38,16 @@ pub(crate) fn review_server(_: &DomainId, slot: &mut Option<OldServer>, review: 
     }
     if review.held("has old server", slot.is_some()) && slot.is_none() {
         review.losses.push("it lacks its old server; use `estafette migration server`".to_owned());
+    }
+}
+
+pub(crate) fn review_membership(_: &DomainId, slot: &mut Option<Membership>, review: &mut Review<'_>) {
+    slot.take_if(|member| {
+        member.finishing_ms = None;
+        !review.keeps(("shared old server", member.server), "the old server")
+    });
+    if review.held("has shared old server", slot.is_some()) && slot.is_none() {
+        review.losses.push("it lacks its old server; use `estafette old-server add-domain`".to_owned());
     }
 }
 

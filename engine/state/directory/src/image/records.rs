@@ -336,6 +336,14 @@ impl Planner<'_> {
                 self.problem(owner, "its old server is not imported; use `estafette migration server`");
                 false
             }
+            Record::Membership(_, member)
+                if self.request.is_import || self.now.read().old_server_by_id(member.server).is_none() =>
+            {
+                if old.state != crate::DomainState::Live {
+                    self.problem(owner, "its old server is not here; use `estafette old-server add-domain`");
+                }
+                false
+            }
             Record::Alias(alias, _)
             | Record::LdapAlias(alias, _)
             | Record::AllowedSenders(Node::Alias(alias), _) => self.ids.aliases.contains_key(alias),

@@ -2,9 +2,9 @@
 //!
 //! Invariant: the old server sets only passwords that every administrator of the domain could set.
 
+use crate::AccountHome;
 use crate::model::{Account, Role};
 use crate::store::tables::Directory;
-use crate::{AccountHome, DomainState};
 use estafette_types::Domain;
 
 impl Directory {
@@ -25,8 +25,8 @@ impl Directory {
     /// Whether a password that the old server accepts becomes the account's password.
     pub fn learns_password(&self, account: &Account) -> bool {
         let was_copied = || self.account_migration(account.id).is_some_and(|row| row.copied);
-        account.domain.is_some_and(|home| self.domain_state(home) == DomainState::Migrating)
-            && (self.account_home(account) != AccountHome::Here
+        account.domain.is_some_and(|home| self.has_logins_on_old_server(home))
+            && (self.login_home(account) != AccountHome::Here
                 || (self.awaits_password(account) && was_copied()))
             && self.block(account).is_none()
             && self.ldap_link(account).is_none()
@@ -36,12 +36,12 @@ impl Directory {
     /// Whether a client that has asked for `server_name` (SNI) may have its login on an old server. A
     /// domain's own host name is taken to serve only the accounts of its customer.
     pub fn proxies_logins(&self, server_name: Option<&str>) -> bool {
-        let mut migrating = self.migrating_domains().peekable();
-        let customer = server_name.filter(|_| migrating.peek().is_some()).and_then(|name| {
+        let mut proxied = self.proxied_domains().peekable();
+        let customer = server_name.filter(|_| proxied.peek().is_some()).and_then(|name| {
             let (_, domain) = self.closest_hosted(name)?;
             let host = Domain::parse(name).ok()?;
             self.customer_of_domain(domain).filter(|_| self.own_hosts(domain).contains(&host))
         });
-        migrating.any(|id| customer.is_none() || self.customer_of_domain(id) == customer)
+        proxied.any(|id| customer.is_none() || self.customer_of_domain(id) == customer)
     }
 }

@@ -32,7 +32,7 @@ impl Directory {
         self.login_names.get(&id).map(Vec::as_slice).unwrap_or_default()
     }
 
-    /// The default of [`Directory::old_login`]: the first login name, or else the primary address.
+    /// The first login name, or else the primary address.
     pub fn old_login_name(&self, account: &Account) -> Option<String> {
         let first = self.login_names(account.id).first().cloned();
         first.or_else(|| Some(self.primary_address(account)?.to_string()))

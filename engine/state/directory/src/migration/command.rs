@@ -1,6 +1,6 @@
 //! The commands of a migration, and the reasons for refusing them.
 
-use super::{OldPassword, OldServer};
+use super::{OldPassword, OldServer, ServerChange};
 use crate::account::imap_import::ImapProgress;
 use crate::command::Change;
 use crate::refusal::Refusal;
@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum MigrationChange {
-    /// Sets or replaces the old server.
+    /// Sets or replaces the own old server of a domain.
     #[n(0)] SetOldServer {
         /// The domain.
         #[n(0)] domain: DomainId,
@@ -26,12 +26,14 @@ pub enum MigrationChange {
         /// Whether the passwords of the accounts are removed, which a new address requires.
         #[n(3)] forgets_passwords: bool,
     },
-    /// Removes the old server of a domain that is not migrating.
+    /// Removes the old server of a domain that is not migrating. A shared one only loses the domain.
     #[n(1)] RemoveOldServer(#[n(0)] DomainId),
     /// Makes a domain live as soon as the late arrivals of all its accounts have been collected.
     #[n(2)] Finish(#[n(0)] DomainId),
     /// Changes the move of one account.
     #[n(3)] Account(#[n(0)] AccountId, #[n(1)] MoveChange),
+    /// Changes a server that domains share.
+    #[n(4)] Server(#[n(0)] ServerChange),
 }
 
 /// A change to the move of an account.
@@ -104,7 +106,7 @@ pub enum MoveStep {
     },
     /// Records a collection of late arrivals.
     #[n(7)] Collected {
-        /// The [`OldServer::finishing_ms`] from before the collection began.
+        /// The [`crate::Directory::finishing_ms`] from before the collection began.
         #[n(0)] finishing_ms: Option<u64>,
         /// The number of messages that it has added.
         #[n(1)] added: u64,
@@ -113,7 +115,11 @@ pub enum MoveStep {
     },
 }
 
-cluster_formats!(MigrationChange { FORMAT_FIRST: [SetOldServer, RemoveOldServer, Finish] } nested { Account: 1 });
+cluster_formats!(MigrationChange {
+    FORMAT_FIRST: [SetOldServer, RemoveOldServer, Finish],
+} nested {
+    Account: 1, Server: 0,
+});
 
 cluster_formats!(MoveChange { FORMAT_FIRST: [Queue, Cancel, Mark, Learn, Confirm] } nested { Step: step });
 
@@ -135,20 +141,24 @@ impl MigrationChange {
         match self {
             MigrationChange::SetOldServer { domain, .. }
             | MigrationChange::RemoveOldServer(domain)
-            | MigrationChange::Finish(domain) => Some(*domain),
-            MigrationChange::Account(..) => None,
+            | MigrationChange::Finish(domain)
+            | MigrationChange::Server(ServerChange::AddDomain { domain, .. }) => Some(*domain),
+            MigrationChange::Account(..) | MigrationChange::Server(_) => None,
         }
     }
 
     /// Whether only the server proposes the change.
     pub(crate) fn is_internal(&self) -> bool {
-        matches!(
-            self,
-            MigrationChange::Account(
-                _,
-                MoveChange::Learn { .. } | MoveChange::Confirm { .. } | MoveChange::Step { .. }
-            )
-        )
+        match self {
+            MigrationChange::Account(_, change) => {
+                matches!(
+                    change,
+                    MoveChange::Learn { .. } | MoveChange::Confirm { .. } | MoveChange::Step { .. }
+                )
+            }
+            MigrationChange::Server(ServerChange::Waves(_, change)) => change.is_internal(),
+            _ => false,
+        }
     }
 
     /// Whether the change is left out of the audit log.
@@ -169,6 +179,7 @@ impl MigrationChange {
             MigrationChange::Account(_, MoveChange::Cancel) => "migration.cancel",
             MigrationChange::Account(_, MoveChange::Mark { .. }) => "migration.mark",
             MigrationChange::Account(..) => "migration.report",
+            MigrationChange::Server(change) => change.code(),
         }
     }
 }
@@ -232,6 +243,24 @@ pub enum MigrationRefusal {
     /// An API token would choose which password of the old server an account gets.
     #[error("an API token cannot change an account's name or password on the old server; sign in with a password")]
     #[n(16)] ByToken,
+    /// No old server has the name or the ID.
+    #[error("there is no such old server; see `estafette old-server list`")]
+    #[n(17)] UnknownServer,
+    /// The change would set the server of one domain, which has it in common with others.
+    #[error("the domain belongs to the old server {name}; use `estafette old-server change {name}`")]
+    #[n(18)] Shared {
+        /// The name of the server.
+        #[n(0)] name: String,
+    },
+    /// The change needs a shared server.
+    #[error("this old server is a domain's own; add the domain to one from `estafette old-server create`")]
+    #[n(19)] NotShared,
+    /// The deletion of a server would cut accounts off from their old mailboxes.
+    #[error("domains are migrating from this old server; finish their migration first")]
+    #[n(20)] ServerInUse,
+    /// A master user would open a name that the addresses of other domains lead to as well.
+    #[error("the derived old login name may be a stranger's; wait for a login, or give it with --login")]
+    #[n(21)] DerivedLogin,
 }
 
 impl From<MigrationRefusal> for Refusal {
@@ -260,6 +289,11 @@ impl MigrationRefusal {
             MigrationRefusal::UnconfirmedLogin => "old-login-unconfirmed",
             MigrationRefusal::UnusualPort => "old-server-port",
             MigrationRefusal::ByToken => "old-login-by-token",
+            MigrationRefusal::UnknownServer => "unknown-old-server",
+            MigrationRefusal::Shared { .. } => "old-server-shared",
+            MigrationRefusal::NotShared => "old-server-not-shared",
+            MigrationRefusal::ServerInUse => "old-server-in-use",
+            MigrationRefusal::DerivedLogin => "old-login-derived",
         }
     }
 }

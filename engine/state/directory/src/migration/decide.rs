@@ -3,8 +3,8 @@
 //! Invariant: only a proven domain captures mail, and only an operator sends the mail of a live domain away.
 
 use super::{
-    AccountMigration, DomainState, MigrationChange, MigrationPhase, MigrationRefusal, OldServer, OldService,
-    retired_in,
+    AccountMigration, DomainState, Membership, MigrationChange, MigrationPhase, MigrationRefusal, OldServer,
+    OldServerId, OldService, retired_in,
 };
 use crate::account::imap_import::ImapSecurity;
 use crate::command::Reply;
@@ -13,7 +13,7 @@ use crate::model::{Account, HostedDomain};
 use crate::refusal::Refusal;
 use crate::store::table::Owner;
 use crate::store::tables::{Record, RecordName};
-use crate::{Ownership, ProofMethod, RoleRefusal};
+use crate::{FORMAT_V0_2, Ownership, ProofMethod, RoleRefusal};
 use estafette_types::{AccountId, DomainId};
 
 /// The ports to which a customer may direct incoming mail (RFC 5321) and submission (RFC 8314 §7.3).
@@ -28,9 +28,10 @@ fn unusual_ports(server: &OldServer) -> impl Iterator<Item = (&str, u16)> {
 }
 
 /// The fields of a server in the audit log.
-fn audited(server: Option<&OldServer>) -> [(&'static str, Option<String>); 8] {
+fn audited(server: Option<&OldServer>) -> [(&'static str, Option<String>); 10] {
     let service = |one: OldService| format!("{} {}", one.port, one.security);
     [
+        ("old-server", server.and_then(|server| server.name.clone())),
         ("host", server.map(|server| server.host.clone())),
         ("imap", server.map(|server| service(server.imap))),
         ("pop3", server.and_then(|server| server.pop3).map(service)),
@@ -39,6 +40,7 @@ fn audited(server: Option<&OldServer>) -> [(&'static str, Option<String>); 8] {
         ("dav-url", server.and_then(|server| server.dav_url.clone())),
         ("master", server.and_then(|server| server.master.as_ref()).map(|master| master.name.clone())),
         ("split-delivery", server.map(|server| server.split_delivery.to_string())),
+        ("login-format", server.and_then(|server| server.login_format.clone())),
     ]
 }
 
@@ -60,6 +62,7 @@ impl Draft<'_> {
             }
             MigrationChange::Finish(id) => self.finish_migration(&directory.need_domain(*id)?.record)?,
             MigrationChange::Account(id, change) => self.change_move(*id, change)?,
+            MigrationChange::Server(change) => self.change_shared_server(change)?,
         }
         Ok(Reply::Done)
     }
@@ -134,7 +137,7 @@ impl Draft<'_> {
             self.go_live(domain);
             return Ok(());
         }
-        self.need_no_move(&domain)?;
+        self.need_no_move(domain.id)?;
         self.set_finishing(domain.id, None);
         self.audit.changed("state", Some(domain.state), Some(state));
         if domain.state == DomainState::Live {
@@ -191,8 +194,8 @@ impl Draft<'_> {
         }
     }
 
-    fn need_no_move(&self, domain: &HostedDomain) -> Result<(), MigrationRefusal> {
-        let is_moving = self.directory.migration_phases(domain).any(|(_, phase, _)| phase.is_active());
+    fn need_no_move(&self, domain: DomainId) -> Result<(), MigrationRefusal> {
+        let is_moving = self.directory.migrations_of(domain).any(|(_, row)| row.phase.is_active());
         if is_moving { Err(MigrationRefusal::Moving) } else { Ok(()) }
     }
 
@@ -213,8 +216,8 @@ impl Draft<'_> {
     }
 
     pub(super) fn set_finishing(&mut self, id: DomainId, finishing_ms: Option<u64>) {
-        if let Some(server) = self.directory.old_server(id) {
-            self.put(Record::OldServer(id, OldServer { finishing_ms, ..OldServer::clone(server) }));
+        if let Some(record) = self.directory.with_finishing(id, finishing_ms) {
+            self.put(record);
         }
     }
 
@@ -228,6 +231,11 @@ impl Draft<'_> {
         self.remove_for_accounts(id, RecordName::OldPassword);
         for name in retired_in(self.directory, Owner::Domain(id)) {
             self.remove(RecordName::RetiredLogin(name));
+        }
+        if let Some(Membership { server, .. }) = self.directory.old_server_members.get(&id) {
+            self.set_finishing(id, None);
+            self.retire_shared_server(*server, id);
+            return;
         }
         let kept = self.directory.old_server(id).filter(|server| server.split_delivery);
         let kept =
@@ -243,7 +251,7 @@ impl Draft<'_> {
         all.map(name).filter(|name| directory.has_record(name)).collect()
     }
 
-    fn remove_for_accounts(&mut self, domain: DomainId, name: fn(AccountId) -> RecordName) {
+    pub(super) fn remove_for_accounts(&mut self, domain: DomainId, name: fn(AccountId) -> RecordName) {
         self.held_by_accounts(domain, name).into_iter().for_each(|name| self.remove(name));
     }
 
@@ -255,41 +263,68 @@ impl Draft<'_> {
         forgets_passwords: bool,
     ) -> Result<(), Refusal> {
         self.need_old_server_right(domain.id)?;
+        self.need_no_shared_server(domain.id)?;
         let former = self.directory.old_server(domain.id);
-        let takes_over = server.by_operator && !former.is_some_and(|former| former.by_operator);
-        if keeps_master && !takes_over {
+        if keeps_master && !self.is_takeover(domain.id, &server) {
             server.master = former.and_then(|former| former.master.clone());
         }
+        server.name = None;
         server.finishing_ms = None;
         self.check_old_server(&server)?;
         let is_new = |place| former.is_none_or(|former| unusual_ports(former).all(|known| known != place));
         if !self.by_operator && unusual_ports(&server).any(is_new) {
             return Err(MigrationRefusal::UnusualPort.into());
         }
-        if !former.is_some_and(|former| server.may_use_passwords_of(former)) {
-            if keeps_master && server.master.is_some() {
-                return Err(MigrationRefusal::MasterPassword.into());
-            }
-            if !forgets_passwords && !self.held_by_accounts(domain.id, RecordName::OldPassword).is_empty() {
-                return Err(MigrationRefusal::StoredPasswords.into());
-            }
-            self.need_no_move(domain)?;
+        let has_same_address = former.is_some_and(|former| server.may_use_passwords_of(former));
+        if !has_same_address && keeps_master && server.master.is_some() {
+            return Err(MigrationRefusal::MasterPassword.into());
         }
-        if takes_over {
+        self.replace_old_server(domain, &server, forgets_passwords)?;
+        self.put_old_server(domain.id, Some(server));
+        Ok(())
+    }
+
+    /// Whether `server` is an operator's, and the domain's present one is not.
+    fn is_takeover(&self, domain: DomainId, server: &OldServer) -> bool {
+        server.by_operator && !self.directory.old_server(domain).is_some_and(|former| former.by_operator)
+    }
+
+    /// Prepares the accounts of a domain for `server`, which replaces its present old server.
+    pub(super) fn replace_old_server(
+        &mut self,
+        domain: &HostedDomain,
+        server: &OldServer,
+        forgets_passwords: bool,
+    ) -> Result<(), Refusal> {
+        if !self.directory.old_server(domain.id).is_some_and(|former| server.may_use_passwords_of(former)) {
+            self.check_new_address(domain.id, forgets_passwords)?;
+        }
+        if self.is_takeover(domain.id, server) {
             self.drop_chosen_logins(domain)?;
         }
         if forgets_passwords {
             self.remove_for_accounts(domain.id, RecordName::OldPassword);
         }
-        self.put_old_server(domain.id, Some(server));
         Ok(())
+    }
+
+    /// Refuses a new address of the old server to which a stored password, or a move, would follow.
+    pub(super) fn check_new_address(
+        &self,
+        domain: DomainId,
+        forgets_passwords: bool,
+    ) -> Result<(), MigrationRefusal> {
+        if !forgets_passwords && !self.held_by_accounts(domain, RecordName::OldPassword).is_empty() {
+            return Err(MigrationRefusal::StoredPasswords);
+        }
+        self.need_no_move(domain)
     }
 
     /// Forgets the login names that a customer may have chosen, or that its server has confirmed, before
     /// an operator's master user could open them. Refuses if late mail is being collected under such a name.
     fn drop_chosen_logins(&mut self, domain: &HostedDomain) -> Result<(), Refusal> {
         let directory = self.directory;
-        self.need_no_move(domain)?;
+        self.need_no_move(domain.id)?;
         for name in [RecordName::Migration as fn(AccountId) -> RecordName, RecordName::OldPassword] {
             for record in
                 self.held_by_accounts(domain.id, name).into_iter().filter_map(|name| directory.record(name))
@@ -318,7 +353,15 @@ impl Draft<'_> {
         Ok(())
     }
 
-    fn check_old_server(&self, server: &OldServer) -> Result<(), Refusal> {
+    pub(super) fn check_old_server(&self, server: &OldServer) -> Result<(), Refusal> {
+        if let Some(format) = &server.login_format {
+            if self.directory.format() < FORMAT_V0_2 {
+                return Err(Refusal::FormatNotActive { format: FORMAT_V0_2 });
+            }
+            if !OldServer::is_login_format(format) {
+                return Err(Refusal::InvalidText { field: "login_format".to_owned() });
+            }
+        }
         let services = [Some(server.imap), server.pop3, server.submission].into_iter().flatten();
         let is_plain = services.clone().any(|service| service.security == ImapSecurity::None)
             || server.dav_url.as_ref().is_some_and(|url| !url.starts_with("https://"));
@@ -335,14 +378,23 @@ impl Draft<'_> {
         server.folders.check().map_err(|_| Refusal::InvalidText { field: "folders".to_owned() })
     }
 
-    fn put_old_server(&mut self, id: DomainId, server: Option<OldServer>) {
-        let before = audited(self.directory.old_server(id).map(|server| &**server));
-        for ((name, before), (_, after)) in before.into_iter().zip(audited(server.as_ref())) {
+    pub(super) fn audit_old_server(&mut self, before: Option<&OldServer>, after: Option<&OldServer>) {
+        for ((name, before), (_, after)) in audited(before).into_iter().zip(audited(after)) {
             self.audit.changed(name, before, after);
         }
+    }
+
+    /// Sets or removes the own server of a domain. Either ends its membership of a shared one.
+    fn put_old_server(&mut self, domain: DomainId, server: Option<OldServer>) {
+        let directory = self.directory;
+        self.audit_old_server(directory.old_server(domain).map(|former| &**former), server.as_ref());
+        let id = OldServerId::OfDomain(domain);
         match server {
             Some(server) => self.put(Record::OldServer(id, server)),
             None => self.remove(RecordName::OldServer(id)),
+        }
+        if directory.old_server_members.contains_key(&domain) {
+            self.remove(RecordName::Membership(domain));
         }
     }
 }

@@ -1,7 +1,8 @@
 //! The migration of a domain: its old server, and the phase of each account.
 //!
 //! Invariants:
-//! - Only a migrating domain has accounts whose mail and logins belong elsewhere.
+//! - Only a migrating domain has accounts whose mail belongs on an old server. Logins go there as soon as
+//!   an operator has named that server, so that no user finds an empty mailbox.
 //! - An account without a record is unmoved, unless it existed while its domain was live. Records from
 //!   before that time are void. Neither an undo nor a restore therefore sends an account back.
 //! - A stored password is only ever sent to the host and ports for which it was given or learned.
@@ -12,21 +13,29 @@
 mod command;
 mod decide;
 mod follow;
+mod logins;
 mod restore;
+mod server;
+mod shared;
 mod steps;
+mod waves;
 
 pub use command::{MigrationChange, MigrationRefusal, MoveChange, MoveStep};
 pub use estafette_model::{DomainState, MigrationPhase, OldService};
 pub(crate) use follow::retired_in;
+pub use server::{MasterUser, OldServer, OldServerId};
+pub(crate) use server::{Membership, own_server_key};
+pub use shared::ServerChange;
+pub use waves::*;
 
 use crate::account::imap_import::{ImapProgress, ImapSource};
 use crate::model::{Account, HostedDomain};
 use crate::seal::Sealed;
+use crate::store::table::Indexing;
 use crate::store::tables::Directory;
-use estafette_model::{FolderRules, Phrase};
+use estafette_model::Phrase;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
-use std::sync::Arc;
 
 /// The server on which the mail and the logins of an account belong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,56 +46,6 @@ pub enum AccountHome {
     Old,
     /// Neither, until the switch has ended.
     Wait,
-}
-
-/// A user of the old server who can log in on behalf of every account.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct MasterUser {
-    /// The login name.
-    #[n(0)] pub name: String,
-    /// The password.
-    #[n(1)] pub password: Sealed,
-}
-
-/// The server from which a domain migrates, or with which it shares its addresses.
-#[rustfmt::skip]
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct OldServer {
-    /// The name or IP address for IMAP, POP3 and submission.
-    #[n(0)] pub host: String,
-    /// Its IMAP service.
-    #[n(1)] pub imap: OldService,
-    /// Its POP3 service, if it has one.
-    #[n(2)] pub pop3: Option<OldService>,
-    /// Its submission service, if it has one.
-    #[n(3)] pub submission: Option<OldService>,
-    /// The name or IP address that accepts the domain's mail.
-    #[n(4)] pub smtp_host: String,
-    /// The port of `smtp_host`.
-    #[n(5)] pub smtp_port: u16,
-    /// The user who copies the mail. Without one, each account's own password is needed.
-    #[n(6)] pub master: Option<MasterUser>,
-    /// The folders that are left out or renamed.
-    #[n(7)] pub folders: FolderRules,
-    /// Whether it gets the mail for unknown recipients even when the domain is live.
-    #[n(8)] pub split_delivery: bool,
-    /// Whether an operator has named the server, which may therefore be in a private network.
-    #[n(9)] pub by_operator: bool,
-    /// The log time of the request to go live, while the last collection runs.
-    #[n(10)] pub finishing_ms: Option<u64>,
-    /// The URL of its CalDAV and CardDAV service, if calendars and contacts are copied.
-    #[n(11)] pub dav_url: Option<String>,
-}
-
-impl OldServer {
-    /// Whether the passwords that are stored for `former` would reach no new host, port or plain connection.
-    pub fn may_use_passwords_of(&self, former: &OldServer) -> bool {
-        self.host == former.host
-            && self.imap == former.imap
-            && (self.pop3.is_none() || self.pop3 == former.pop3)
-            && (self.dav_url.is_none() || self.dav_url == former.dav_url)
-    }
 }
 
 /// The move of one account.
@@ -105,7 +64,7 @@ pub struct AccountMigration {
     #[n(4)] pub updated_ms: u64,
     /// Whether the account has moved with a copy of its mail, so that late arrivals are collected.
     #[n(5)] pub copied: bool,
-    /// The latest [`OldServer::finishing_ms`] after which a whole collection has succeeded.
+    /// The latest [`Directory::finishing_ms`] after which a whole collection has succeeded.
     #[n(6)] pub collected_ms: u64,
     /// The latest report. After the move, its error is that of the latest collection.
     #[n(7)] pub progress: ImapProgress,
@@ -121,6 +80,10 @@ impl AccountMigration {
     /// The record of an account that is here without a copy.
     pub(crate) fn marked(updated_ms: u64) -> AccountMigration {
         AccountMigration { phase: MigrationPhase::Moved, updated_ms, ..AccountMigration::default() }
+    }
+
+    pub(crate) fn index(directory: &mut Directory, &id: &AccountId, row: &AccountMigration, step: Indexing) {
+        step.apply(&mut directory.moving_accounts, row.phase.is_active().then_some(id));
     }
 }
 
@@ -147,11 +110,6 @@ impl Directory {
         self.domain(id).map_or(DomainState::Live, |domain| domain.state)
     }
 
-    /// The old server of a domain. Even a migrating domain may lack one, which is a temporary failure.
-    pub fn old_server(&self, id: DomainId) -> Option<&Arc<OldServer>> {
-        self.old_servers.get(&id)
-    }
-
     /// Whether mail for the unknown recipients of a domain goes to its old server.
     pub fn relays_unknown(&self, domain: &HostedDomain) -> bool {
         match domain.state {
@@ -161,12 +119,38 @@ impl Directory {
         }
     }
 
-    /// Where the mail and the logins of an account belong. The accounts of a preparing domain are here,
-    /// although mail to their addresses follows the MX records.
+    /// Where the mail of an account belongs. The accounts of a preparing domain are here, although mail to
+    /// their addresses follows the MX records.
     pub fn account_home(&self, account: &Account) -> AccountHome {
         if account.domain.is_none_or(|id| self.domain_state(id) != DomainState::Migrating) {
             return AccountHome::Here;
         }
+        self.home_by_phase(account)
+    }
+
+    /// Where the logins of an account belong.
+    pub fn login_home(&self, account: &Account) -> AccountHome {
+        if account.domain.is_none_or(|id| !self.has_logins_on_old_server(id)) {
+            return AccountHome::Here;
+        }
+        self.home_by_phase(account)
+    }
+
+    /// Whether the old server serves the logins of a domain's unmoved accounts. This includes a preparing
+    /// domain, because the host names of an operator's server may lead here already.
+    pub fn has_logins_on_old_server(&self, domain: DomainId) -> bool {
+        match self.domain_state(domain) {
+            DomainState::Live => false,
+            DomainState::Migrating => true,
+            // Replicas with version 0.1.0 must decide alike.
+            DomainState::Preparing => {
+                self.format() >= crate::FORMAT_V0_2
+                    && self.old_server(domain).is_some_and(|one| one.by_operator && !one.split_delivery)
+            }
+        }
+    }
+
+    fn home_by_phase(&self, account: &Account) -> AccountHome {
         match self.migration_phase(account) {
             MigrationPhase::Moved => AccountHome::Here,
             MigrationPhase::Switching => AccountHome::Wait,
@@ -220,9 +204,22 @@ impl Directory {
         self.migration_in(self.domain(self.account(id)?.domain?)?, id)
     }
 
-    /// The migrating domains that have an old server.
-    pub fn migrating_domains(&self) -> impl Iterator<Item = DomainId> {
-        self.old_servers.keys().copied().filter(|id| self.domain_state(*id) == DomainState::Migrating)
+    /// The domains whose logins are passed to an old server, the migrating ones first.
+    pub(crate) fn proxied_domains(&self) -> impl Iterator<Item = DomainId> {
+        // Each connection asks. Claims are preparing too, and live domains stay members, so either set may
+        // be large, and the smaller one is searched.
+        let has_few_servers = self.old_servers.len() + self.old_server_members.len() < self.preparing.len();
+        let owners = self.old_servers.keys().filter_map(|id| id.owner());
+        let with_server = has_few_servers.then(|| owners.chain(self.old_server_members.keys().copied()));
+        let preparing = (!has_few_servers).then(|| self.preparing.iter().copied());
+        let others = with_server.into_iter().flatten().chain(preparing.into_iter().flatten());
+        let all = self.migrating.iter().copied().chain(others);
+        all.filter(|id| self.has_logins_on_old_server(*id) && self.old_server_id(*id).is_some())
+    }
+
+    /// The accounts of all domains that are queued, copying or switching.
+    pub fn active_moves(&self) -> impl Iterator<Item = (AccountId, &AccountMigration)> {
+        self.moving_accounts.iter().filter_map(|&id| Some((id, self.account_migration(id)?)))
     }
 
     /// The moves of the existing accounts of a domain.
@@ -237,68 +234,23 @@ impl Directory {
         self.old_passwords.get(&id)
     }
 
-    /// The name under which the mail of an account is copied. That of an earlier import from the same
-    /// host is kept, because a pass recognizes its mail by the login name.
-    pub fn old_login(&self, account: &Account) -> String {
-        let imported = || {
-            let job = self.imap_import(account.id)?;
-            let server = self.old_server(account.domain?)?;
-            let source = &job.source;
-            // A delegate can begin an import under any name, which a master user would then open.
-            let is_proven = source.port == server.imap.port && job.progress.done > 0;
-            let is_trusted =
-                source.by_operator || (!server.by_operator && (server.master.is_none() || is_proven));
-            (is_trusted && !job.by_token && source.host == server.host).then(|| source.login.clone())
-        };
-        let fixed = self.account_migration(account.id).and_then(|row| row.login.clone());
-        fixed
-            .or_else(imported)
-            .or_else(|| self.old_password(account.id).map(|known| known.login.clone()))
-            .or_else(|| self.old_login_name(account))
-            .unwrap_or_default()
-    }
-
-    /// Whether a login has proved that the mailbox [`Directory::old_login`] is the account's. Its name
-    /// alone proves nothing, because whoever manages the account can choose it.
-    pub fn is_old_login_confirmed(&self, account: &Account, server: &OldServer) -> bool {
-        let confirmed = self.account_migration(account.id).and_then(|row| row.confirmed.as_ref());
-        confirmed.is_some_and(|(host, login)| *host == server.host && *login == self.old_login(account))
-    }
-
-    /// Whether an operator's master user might open a stranger's mailbox for an account, as it would
-    /// on a server that ignores the domain of a login name.
-    fn is_old_login_doubtful(&self, account: &Account, server: &OldServer) -> bool {
-        server.by_operator
-            && server.master.is_some()
-            && self.account_migration(account.id).is_some_and(|row| row.named_by_customer)
-            && !self.is_old_login_confirmed(account, server)
-    }
-
     /// An account on the old server, and the password that opens it; `None` if either is unknown.
     pub fn old_account(&self, id: AccountId) -> Option<(ImapSource, &Sealed)> {
         let account = self.account(id)?;
-        let server = self.old_server(account.domain?)?;
+        // A live domain has forgotten its old login names, but may still share a server with a master user.
+        let domain = account.domain.filter(|home| self.domain_state(*home) != DomainState::Live)?;
+        let server = self.old_server(domain)?;
         let password = match &server.master {
-            Some(_) if self.is_old_login_doubtful(account, server) => return None,
+            Some(_) if self.old_login_doubt(account).is_some() => return None,
             Some(master) => &master.password,
             None => &self.old_password(id)?.password,
         };
-        let source = ImapSource {
-            host: server.host.clone(),
-            port: server.imap.port,
-            security: server.imap.security,
-            login: self.old_login(account),
-            master: server.master.as_ref().map(|master| master.name.clone()),
-            by_operator: server.by_operator,
-            pop3: server.pop3.map(|pop3| (pop3.port, pop3.security)),
-            folders: server.folders.clone(),
-        };
-        Some((source, password))
+        Some((server.source(self.old_login(account)), password))
     }
 
-    /// The [`OldServer::finishing_ms`] of an account's domain, if going live waits for this account.
+    /// The [`Directory::finishing_ms`] of an account's domain, if going live waits for this account.
     pub fn awaits_last_collection(&self, id: AccountId) -> Option<u64> {
-        let finishing_ms = self.old_server(self.account(id)?.domain?)?.finishing_ms?;
+        let finishing_ms = self.finishing_ms(self.account(id)?.domain?)?;
         self.account_migration(id).filter(|row| row.copied && row.collected_ms < finishing_ms)?;
         Some(finishing_ms)
     }

@@ -6,16 +6,17 @@
 //! Invariant: no move continues by itself. The old server may have been emptied, and a pass would then
 //! expunge the only copy.
 
-use super::{AccountMigration, DomainState, MigrationPhase, OldServer};
+use super::{AccountMigration, DomainState, MigrationPhase, WavesPhase};
 use crate::store::tables::{Directory, Record};
 
 const PREPARING: &str = "is preparing, so mail for it is refused; if its MX records lead here by now, \
                          change its state before you let mail in";
 const RETURNED: &str = "those that moved after the backup return to it, so it must still have their \
                         mailboxes; before you start the node, see \"After a restore of the whole server\" \
-                        in the guide \"Domain states\"";
+                        in the reference \"Migration and import\"";
 const STOPPED: &str = "was being moved, and may have been in use here since; the move is stopped until \
                        `estafette migration start`";
+const WAVES_STOPPED: &str = "is an old server whose move is stopped until `estafette old-server move`";
 
 impl Directory {
     /// Stops all moves and last collections, and returns notes for the operator, each after the name of its
@@ -27,6 +28,12 @@ impl Directory {
         let mut records = Vec::new();
         let mut notes = Vec::new();
         let mut stopped = Vec::new();
+        for (id, waves) in self.all_waves() {
+            records.push(Record::Waves(id, waves.stopped()));
+            if matches!(waves.phase, WavesPhase::Moving | WavesPhase::Paused) {
+                notes.extend(self.old_server_name(id).map(|name| (name, WAVES_STOPPED.to_owned())));
+            }
+        }
         for domain in self.all_domains().filter(|domain| domain.state != DomainState::Live) {
             let phases = self.migration_phases(domain);
             let unmoved = phases.filter(|(_, phase, _)| *phase != MigrationPhase::Moved).count();
@@ -41,9 +48,8 @@ impl Directory {
                 records.push(Record::Migration(id, row));
                 stopped.extend(self.account(id).map(|account| self.address_or_username(account)));
             }
-            if let Some(server) = self.old_server(domain.id).filter(|server| server.finishing_ms.is_some()) {
-                let server = OldServer { finishing_ms: None, ..OldServer::clone(server) };
-                records.push(Record::OldServer(domain.id, server));
+            if self.finishing_ms(domain.id).is_some() {
+                records.extend(self.with_finishing(domain.id, None));
                 notes.push((domain.name.to_string(), "needs `estafette migration finish` again".to_owned()));
             }
         }

@@ -76,15 +76,16 @@ impl Draft<'_> {
         let mut row =
             AccountMigration { phase, ..directory.account_migration(id).cloned().unwrap_or_default() };
         let is_migrating = domain.state == DomainState::Migrating;
+        let passes_logins = directory.has_logins_on_old_server(domain.id);
         match change {
             MoveChange::Learn { host, password } => {
-                let server = directory.old_server(domain.id).filter(|_| is_migrating);
+                let server = directory.old_server(domain.id).filter(|_| passes_logins);
                 if server.is_some_and(|server| server.master.is_none() && server.host == *host) {
                     self.put(Record::OldPassword(id, password.clone()));
                 }
                 return Ok(());
             }
-            MoveChange::Confirm { host, login } if is_migrating => {
+            MoveChange::Confirm { host, login } if passes_logins => {
                 row.confirmed = Some((host.clone(), login.clone()));
             }
             MoveChange::Step { run, step } if is_migrating && *run == row.run => row.advance(step)?,
@@ -133,6 +134,9 @@ impl Draft<'_> {
         let id = account.id;
         self.need_old_server_right(domain.id)?;
         let server = directory.old_server(domain.id).ok_or(MigrationRefusal::NoOldServer)?;
+        // Queueing fixes the name before its password is tried, and a master user may be named later.
+        let can_open = server.master.is_some() || password.is_some();
+        let is_derived = can_open && login.is_none() && directory.is_old_login_derived(account, server);
         let login = login.cloned().unwrap_or_else(|| directory.old_login(account));
         check_text("login", &login, false)?;
         let is_other = row.login.as_ref() != Some(&login);
@@ -146,8 +150,11 @@ impl Draft<'_> {
         if directory.imap_import(id).is_some_and(|job| job.password.is_some()) {
             return Err(MigrationRefusal::Importing.into());
         }
-        if row.named_by_customer && directory.is_old_login_doubtful(account, server) {
+        if row.named_by_customer && directory.is_old_login_chosen(account, server) {
             return Err(MigrationRefusal::UnconfirmedLogin.into());
+        }
+        if is_derived {
+            return Err(MigrationRefusal::DerivedLogin.into());
         }
         match password.cloned() {
             _ if server.master.is_some() => {}
@@ -201,7 +208,7 @@ impl Draft<'_> {
         is_complete: bool,
     ) {
         let directory = self.directory;
-        if directory.old_server(domain.id).and_then(|server| server.finishing_ms) != Some(finishing_ms) {
+        if directory.finishing_ms(domain.id) != Some(finishing_ms) {
             return;
         }
         let waits = |row: &AccountMigration| row.copied && row.collected_ms < finishing_ms;

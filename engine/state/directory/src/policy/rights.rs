@@ -186,8 +186,7 @@ impl Directory {
         permit(Permission::Manager)?;
         match change {
             Change::SetPassword { .. }
-                if self.learns_password(account)
-                    && self.account_home(account) != crate::AccountHome::Here =>
+                if self.learns_password(account) && self.login_home(account) != crate::AccountHome::Here =>
             {
                 Err(crate::CredentialRefusal::PasswordOnOldServer.into())
             }
@@ -366,7 +365,9 @@ fn administrator_may(change: &Change) -> bool {
         Change::ChangeDomainSending { change, .. } => change.pool.is_none(),
         Change::Permissions(change) => !matches!(change, PermissionsChange::AssignAdministrator { .. }),
         Change::ImapImport { change, .. } => !change.is_bookkeeping(),
-        Change::Migration(change) => !change.is_internal(),
+        Change::Migration(change) => {
+            !change.is_internal() && !matches!(**change, crate::MigrationChange::Server(_))
+        }
         // Only subdomains and claims: see `domain_of` and `check_reach`.
         Change::CreateDomain(_) | Change::DeleteDomain { .. } => true,
         Change::CreateAccount { .. }

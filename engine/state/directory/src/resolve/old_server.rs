@@ -4,6 +4,8 @@
 //! - A preparing domain is foreign to all mail, whatever leads to it.
 //! - The expansion ends at an unmoved account, because the old server applies its forwards.
 //! - The old server takes precedence over a catch-all, and over the generated addresses that it has too.
+//! - Once the last collection is requested, the old server gets only the mail that it would get from the
+//!   live domain.
 
 use super::{Found, Name, Node, Overlay, Resolution};
 use crate::model::{Account, Alias, Destination, HostedDomain};
@@ -60,6 +62,13 @@ impl Directory {
         (domain.state != DomainState::Preparing).then_some(domain)
     }
 
+    /// Whether a domain waits for its last collection, and will have no old server afterwards. Mail that
+    /// went there now might reach a mailbox that was already collected, and would stay behind.
+    pub(super) fn is_leaving_old_server(&self, domain: DomainId) -> bool {
+        self.finishing_ms(domain).is_some()
+            && self.old_server(domain).is_some_and(|server| !server.split_delivery)
+    }
+
     /// Whether an address belongs to the old server if that has it. In a migrating domain, this holds for
     /// an unchanged default alias, and for the primary address of the generated administrator.
     pub fn yields_to_old_server(&self, address: &Address) -> bool {
@@ -69,6 +78,7 @@ impl Directory {
         let Some(domain) = self
             .domain_named(&address.domain)
             .filter(|domain| domain.state == DomainState::Migrating && self.old_server(domain.id).is_some())
+            .filter(|domain| self.finishing_ms(domain.id).is_none())
         else {
             return false;
         };

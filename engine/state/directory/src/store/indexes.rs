@@ -198,6 +198,7 @@ pub(super) fn domain(directory: &mut Directory, &id: &DomainId, domain: &HostedD
     step.domain_name(directory, &domain.name, id);
     step.apply(&mut directory.customer_domains, [(domain.customer, id)]);
     step.apply(&mut directory.preparing, (domain.state == crate::DomainState::Preparing).then_some(id));
+    step.apply(&mut directory.migrating, (domain.state == crate::DomainState::Migrating).then_some(id));
     step.apply(&mut directory.domains_with_hosts, domain.stored_hosts().next().map(|_| id));
     if let Some(parent) = domain.parent.and_then(|parent| directory.domains.get_mut(&parent)) {
         step.apply(&mut parent.subdomains, [id]);

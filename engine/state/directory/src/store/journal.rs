@@ -105,7 +105,11 @@ impl Directory {
             Record::Credentials(id, _) | Record::LdapLink(id, _) => self.journal.push(Touched::Account(*id)),
             Record::OpenIdBinding(id, _) => self.journal.push(Touched::Account(*id)),
             Record::Alias(_, alias) => self.journal.push(Touched::Alias(alias.id)),
-            Record::DomainAlias(_, id) => self.journal.push(Touched::Domain(*id)),
+            Record::DomainAlias(_, id)
+            | Record::Membership(id, _)
+            | Record::OldServer(crate::OldServerId::OfDomain(id), _) => {
+                self.journal.push(Touched::Domain(*id))
+            }
             Record::Plan(_, plan) => self.journal.push(Touched::Plan(plan.id)),
             Record::Customer(id, _) => {
                 let first = self.domains_of_customer(*id).next();

@@ -32,7 +32,7 @@ use crate::error::Error;
 use crate::hosting::branding::Branding;
 use crate::hosting::{DeletedAccount, DeletedDomain, Reference};
 use crate::image::ldap;
-use crate::image::migration::{review_move, review_server, without_master};
+use crate::image::migration::{review_membership, review_move, review_server, without_master};
 use crate::image::openid::{review_binding, review_provider, without_client_secret};
 use crate::image::provenance::Provenance;
 use crate::image::review;
@@ -48,7 +48,9 @@ use crate::login::cut_off::{self, IssuedPassword, IssuerKey};
 use crate::login::names::{self as login_names, LoginNames};
 use crate::login::scram::ScramVerifiers;
 use crate::login::sign_in::SignInRecord;
-use crate::migration::{AccountMigration, OldPassword, OldServer, retired_in};
+use crate::migration::{
+    AccountMigration, Membership, OldPassword, OldServer, OldServerId, Waves, own_server_key, retired_in,
+};
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
 use crate::openid::{self, OpenIdBinding, OpenIdProvider};
 use crate::policy::filter::{FilterPolicy, FilterScope};
@@ -97,6 +99,12 @@ tables! {
         pub(crate) domains_with_hosts: BTreeSet<DomainId>,
         /// The domains that are preparing, which include all claims.
         pub(crate) preparing: BTreeSet<DomainId>,
+        /// The domains that are migrating.
+        pub(crate) migrating: BTreeSet<DomainId>,
+        /// Each shared old server with its domains, which may be deleted.
+        pub(crate) members_by_old_server: BTreeSet<(OldServerId, DomainId)>,
+        /// The accounts that are queued, copying or switching, and may be deleted.
+        pub(crate) moving_accounts: BTreeSet<AccountId>,
         /// Accounts by username.
         pub(crate) usernames: NameIndex,
         /// Each further login name in lower case, with its account, which may be deleted.
@@ -290,8 +298,10 @@ tables! {
             owner: names::of_domain, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: Some(names::index), secrets: None, review: None,
         }
-        69 OldServer(DomainId => OldServer) in old_servers: Shared<DomainId, OldServer> {
-            owner: domain, lifetime: UntilPurge, restore: Copied, cost: to_key,
+        /// A shared old server has no owner, and so returns only with the whole server.
+        69 OldServer(OldServerId => OldServer) in old_servers: Shared<OldServerId, OldServer> {
+            owner: own_server_key, lifetime: UntilPurge, restore: Copied,
+            cost: |_, id, _| id.owner().map(Owner::Domain),
             references: None, index: None, secrets: Some(without_master), review: Some(review_server),
         }
         /// The names of deleted accounts, whose logins no longer go to the old server.
@@ -309,6 +319,13 @@ tables! {
             owner: domain_by_alias, lifetime: SetAside, restore: Copied, cost: to_nobody,
             references: None, index: None, secrets: None, review: None,
         }
+        /// The shared old server of each domain that belongs to one.
+        74 Membership(DomainId => Membership) in old_server_members: BTreeMap<DomainId, Membership> {
+            owner: domain, lifetime: UntilPurge, restore: Copied, cost: to_key,
+            references: None, index: Some(Membership::index), secrets: None, review: Some(review_membership),
+        }
+        /// The move of all domains of each shared old server.
+        75 Waves(OldServerId => Waves) in server_waves: BTreeMap<OldServerId, Waves> { ..Table::SERVER }
 
         /// An undo takes the record from [`DeletedAccount::account`].
         100 Account(AccountId => Account) by id in accounts: Packed<Account> {
@@ -436,7 +453,7 @@ tables! {
         }
         127 Migration(AccountId => AccountMigration) in migrations: BTreeMap<AccountId, AccountMigration> {
             owner: account, lifetime: UntilMove, restore: Copied, cost: to_key,
-            references: None, index: None, secrets: None, review: Some(review_move),
+            references: None, index: Some(AccountMigration::index), secrets: None, review: Some(review_move),
         }
         /// A password must not return on its own, because the domain may have another old server by then.
         128 OldPassword(AccountId => OldPassword) in old_passwords: BTreeMap<AccountId, OldPassword> {

@@ -420,14 +420,17 @@ fn all_records() -> Vec<Record> {
         cut_offs::records(),
         shared_settings::records(),
         shard_groups::records(),
+        migration::records_of_shared_servers(),
     ]
     .concat()
 }
 
 #[test]
 fn a_purge_leaves_nothing_in_any_table_of_a_domain_or_an_account() {
-    let is_foreign =
-        |record: &Record| matches!(record, Record::Domain(DomainId(4), _) | Record::Account(AccountId(1), _));
+    let is_foreign = |record: &Record| {
+        matches!(record, Record::Domain(DomainId(4), _) | Record::Account(AccountId(1), _))
+            || matches!(record, Record::OldServer(crate::OldServerId::Shared(_), _) | Record::Waves(..))
+    };
     let rows =
         MemoryRows(all_records().iter().filter(|record| !is_foreign(record)).map(Record::row).collect());
     let domain = DomainId(3);
@@ -706,6 +709,7 @@ fn commands() {
         shared_settings::changes(),
         shard_groups::changes(),
         lists::changes_of_mailing_lists(),
+        migration::changes_of_shared_servers(),
     ]
     .concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();

@@ -21,6 +21,8 @@ pub(super) fn server(host: &str) -> OldServer {
         by_operator: false,
         finishing_ms: None,
         dav_url: None,
+        name: None,
+        login_format: None,
     }
 }
 
@@ -28,11 +30,11 @@ pub(super) fn login() -> OldPassword {
     OldPassword { login: "ann".into(), password: crate::Sealed::from_bytes(vec![7]) }
 }
 
-fn of(account: AccountId, change: MoveChange) -> Change {
+pub(super) fn of(account: AccountId, change: MoveChange) -> Change {
     MigrationChange::Account(account, change).into()
 }
 
-fn set_server(domain: DomainId, server: OldServer) -> Change {
+pub(super) fn set_server(domain: DomainId, server: OldServer) -> Change {
     MigrationChange::SetOldServer { domain, server, keeps_master: false, forgets_passwords: false }.into()
 }
 
@@ -54,7 +56,7 @@ fn migrating() -> (Bench, DomainId, AccountId, AccountId) {
 }
 
 /// A step of the account's current run.
-fn step(bench: &Bench, account: AccountId, step: MoveStep) -> Change {
+pub(super) fn step(bench: &Bench, account: AccountId, step: MoveStep) -> Change {
     of(account, MoveChange::Step { run: bench.directory.account_migration(account).unwrap().run, step })
 }
 

@@ -224,6 +224,15 @@ fn segments_merge_even_if_four_of_them_do_not_fit() {
 }
 
 #[test]
+fn a_step_builds_a_segment_in_each_thread() {
+    let fixture = Fixture::new();
+    fixture.add(&numbered(1..=11));
+    assert!(fixture.step(Limits { threads: 4, ..SMALL }, NOW_MS));
+    assert_eq!(fixture.segments(), [3, 3, 3]);
+    assert_eq!(fixture.candidates(&body("word5x")), [5, 10, 11]);
+}
+
+#[test]
 fn parts_are_read_across_the_chunks_of_a_blob() {
     let fixture = Fixture::new();
     let filler = format!("{}\r\n", "f".repeat(98)).repeat(20);

@@ -23,7 +23,8 @@ use tempfile::TempDir;
 
 const AT: AccountRef = AccountRef { shard: ShardId(1), account: AccountId(7) };
 const NOW_MS: u64 = 1_790_000_000_000;
-const SMALL: Limits = Limits { batch_emails: 2, step_emails: 3, segment_emails: 16, merge_ratio: 3 };
+const SMALL: Limits =
+    Limits { batch_emails: 2, step_emails: 3, segment_emails: 16, merge_ratio: 3, threads: 1 };
 const ALL_KEYS: SortFields = SortFields { date: true, subject: true, addresses: true, references: true };
 
 /// A search, as IMAP evaluates it.

@@ -8,7 +8,7 @@ use estafette_storage::rows_read;
 fn indexed(messages: &[String]) -> (Fixture, Vec<(EmailId, BlobHash)>) {
     let fixture = Fixture::new();
     fixture.add(messages);
-    fixture.settle(Limits { batch_emails: 1, ..SMALL }, NOW_MS);
+    fixture.settle(Limits { batch_emails: 1, threads: 3, ..SMALL }, NOW_MS);
     let all = emails(&fixture.view());
     (fixture, all)
 }

@@ -116,7 +116,7 @@ fn play(fixture: &Fixture, events: &[Event], searches: &[Search]) -> usize {
             while !stopped.load(Ordering::Relaxed) {
                 if let Ok(review) = requested.try_recv() {
                     fixture.review(review);
-                } else if fixture.step(SMALL, NOW_MS) {
+                } else if fixture.step(Limits { threads: 2, ..SMALL }, NOW_MS) {
                     fixture.compare(searches);
                 } else {
                     std::thread::sleep(std::time::Duration::from_millis(1));

@@ -296,7 +296,7 @@ operations! {
         served: AfterBarrier,
     }
 
-    /// Names or changes the old server of a domain.
+    /// Names or changes the own old server of a domain. It is refused if the domain uses a shared one.
     SetOldServer(domain: String) {
         route: PATCH "/domains/{domain}/migration/server",
         query: none,
@@ -328,8 +328,8 @@ operations! {
         served: AfterBarrier,
     }
 
-    /// Connects to each service of a domain's old server, and optionally tries the login of an
-    /// account. The status is 200 even if checks failed.
+    /// Runs the check before a move for one domain, for up to five minutes. The list has an entry for
+    /// each service of the old server, and one for each finding. The status is 200 even if checks failed.
     TestOldServer(domain: String) {
         route: POST "/domains/{domain}/migration/test",
         query: none,

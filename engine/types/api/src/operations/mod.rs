@@ -41,6 +41,9 @@ mod mailboxes;
 mod mailing_lists;
 mod message_log;
 mod monitoring;
+mod old_server_checks;
+mod old_server_moves;
+mod old_servers;
 mod operators;
 mod plans;
 mod quarantine;
@@ -76,5 +79,5 @@ export! {
     access, accounts, aliases, audit, backups, branding, certificates, cluster, credentials,
     customers, deleted, domains, erasures, filter, leavers, mailboxes, message_log, monitoring,
     operators, plans, quarantine, queue, reports, sending, sessions, settings, sign_in, signing, support,
-    mailing_lists, user_rules, webhooks,
+    mailing_lists, old_server_checks, old_servers, old_server_moves, user_rules, webhooks,
 }

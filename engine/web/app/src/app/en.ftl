@@ -19,6 +19,7 @@ search-words-aliases-title = catch-all
 search-words-dns-title = MX, SPF, DKIM, DMARC
 search-words-certificates-title = TLS, SSL, ACME
 search-words-cluster-title = nodes, shards
+search-words-old-servers-title = migration, move, import, cPanel, Dovecot
 search-words-access-title = operators, sessions, blocked addresses, API tokens
 search-words-configuration-title = configuration, limits, timeouts
 search-words-configuration-acme = automatic certificates, Let’s Encrypt

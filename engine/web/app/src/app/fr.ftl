@@ -19,6 +19,7 @@ search-words-aliases-title = catch-all, fourre-tout
 search-words-dns-title = MX, SPF, DKIM, DMARC
 search-words-certificates-title = TLS, SSL, ACME
 search-words-cluster-title = nœuds, partitions
+search-words-old-servers-title = migration, transfert, importation, cPanel, Dovecot
 search-words-access-title = opérateurs, sessions, adresses bloquées, jetons d’API
 search-words-configuration-title = configuration, limites, délais
 search-words-configuration-acme = certificats automatiques, Let’s Encrypt

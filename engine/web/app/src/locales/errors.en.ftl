@@ -187,9 +187,27 @@ error-account-marked-moved = The account counts as moved. If it is on the old se
 error-master-password-needed = The address has changed, so enter the password again.
 error-old-passwords-stored = The address can change only if the stored passwords are erased.
 error-old-server-port = Only an operator can choose other ports than 25 for incoming mail, and 465 or 587 for submission.
+error-unknown-old-server = There is no such old server.
+error-old-server-shared = The domain belongs to an old server that it shares with others. Change that server instead.
+error-old-server-not-shared = This old server is a domain’s own. Create a shared one, and add the domain to it.
+error-old-server-in-use = Domains are migrating from this old server. Finish their migration first.
+error-old-server-differs = The domain’s own old server has other settings. Add the domain by its name to replace them.
+error-invalid-old-server-name = Use up to 63 letters, digits, hyphens or underscores, and no dot.
+error-invalid-login-format = Use {"{local}"} once, {"{domain}"} at most once, and no spaces.
+error-old-login-derived = The old login name is only derived, and may be a stranger’s. Wait for a login, or give the name in a CSV file.
 error-old-login-by-token = An API token cannot change an account’s name or password on the old server.
 error-old-login-unconfirmed = A customer may have named this account. Wait for its login, or confirm its old login name in a CSV file.
 error-administrator-not-moved = The old server has { $address } too. To copy that mailbox, mark the account as on the old server, and move it. To leave it behind, mark the account as moved.
+error-move-check-failed = The check before the move has found faults. Run it to see their remedies, or start anyway.
+error-move-check-busy = Too many old servers are being checked. Try again when a check has ended.
+error-move-check-needed = Check the old server before the move, or start anyway.
+error-domains-preparing = The mail of { $count ->
+        [one] one domain
+       *[other] { $count } domains
+    } does not pass through this server yet. Take that step first, and point the host names here.
+error-no-migrating-domain = The old server has no domain that is still to be moved.
+error-no-waves = No move is running.
+error-waves-running = The running move would take these domains before their host names lead here. Wait for its end, or cancel it.
 error-passwords-not-learned = Some accounts have not logged in yet, and would need a new password.
 error-release-before-move = The mailbox is still on its previous server. Release the message after the move.
 error-import-in-progress = The account has an unfinished mail import. Wait for it, or remove it.

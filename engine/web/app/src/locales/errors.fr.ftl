@@ -187,9 +187,27 @@ error-account-marked-moved = Ce compte est considéré comme transféré. S’il
 error-master-password-needed = L’adresse a changé : saisissez à nouveau le mot de passe.
 error-old-passwords-stored = L’adresse ne peut changer que si les mots de passe enregistrés sont effacés.
 error-old-server-port = Seul un opérateur peut choisir d’autres ports que 25 pour le courrier entrant, et 465 ou 587 pour l’envoi.
+error-unknown-old-server = Cet ancien serveur n’existe pas.
+error-old-server-shared = Le domaine partage son ancien serveur avec d’autres. Modifiez plutôt ce serveur.
+error-old-server-not-shared = Cet ancien serveur est propre à un domaine. Créez un serveur partagé et ajoutez-y le domaine.
+error-old-server-in-use = Des domaines sont en cours de migration depuis cet ancien serveur. Terminez d’abord leur migration.
+error-old-server-differs = L’ancien serveur propre au domaine a d’autres réglages. Ajoutez le domaine par son nom pour les remplacer.
+error-invalid-old-server-name = Utilisez au plus 63 lettres, chiffres, tirets ou traits de soulignement, sans point.
+error-invalid-login-format = Utilisez {"{local}"} une fois, {"{domain}"} au plus une fois, et aucune espace.
+error-old-login-derived = L’ancien identifiant est seulement déduit et peut être celui d’un tiers. Attendez une connexion ou indiquez-le dans un fichier CSV.
 error-old-login-by-token = Un jeton d’API ne peut changer ni le nom ni le mot de passe d’un compte sur l’ancien serveur.
 error-old-login-unconfirmed = Un client a peut-être nommé ce compte. Attendez sa connexion, ou confirmez son ancien identifiant dans un fichier CSV.
 error-administrator-not-moved = L’ancien serveur a aussi { $address }. Pour copier cette boîte, marquez le compte comme sur l’ancien serveur, puis transférez-le. Pour y renoncer, marquez-le comme transféré.
+error-move-check-failed = La vérification préalable au transfert a relevé des défauts. Lancez-la pour voir leurs remèdes, ou démarrez quand même.
+error-move-check-busy = Trop d’anciens serveurs sont en cours de vérification. Réessayez quand l’une d’elles sera terminée.
+error-move-check-needed = Vérifiez l’ancien serveur avant le transfert, ou démarrez quand même.
+error-domains-preparing = Le courrier { $count ->
+        [one] d’un domaine
+       *[other] de { $count } domaines
+    } ne passe pas encore par ce serveur. Effectuez d’abord cette étape, puis faites pointer les noms d’hôte ici.
+error-no-migrating-domain = L’ancien serveur n’a aucun domaine à transférer.
+error-no-waves = Aucun transfert n’est en cours.
+error-waves-running = Le transfert en cours prendrait ces domaines avant que leurs noms d’hôte ne mènent ici. Attendez sa fin ou annulez-le.
 error-passwords-not-learned = Certains comptes ne se sont pas encore connectés et auraient besoin d’un nouveau mot de passe.
 error-release-before-move = La boîte est encore sur son ancien serveur. Libérez le message après son transfert.
 error-import-in-progress = Ce compte a un import de courrier inachevé. Attendez sa fin, ou retirez-le.

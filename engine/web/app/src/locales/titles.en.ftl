@@ -47,6 +47,7 @@ wm-manager = Administration
 contacts-title = Contacts
 calendar-title = Calendar
 migration-title = Migration
+old-servers-title = Old servers
 support-mail = Service mail
 branding-title = Branding
 branding-help = { $name } help site

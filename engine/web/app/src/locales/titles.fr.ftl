@@ -47,6 +47,7 @@ wm-manager = Administration
 contacts-title = Contacts
 calendar-title = Agenda
 migration-title = Migration
+old-servers-title = Anciens serveurs
 support-mail = Courrier de service
 branding-title = Marque
 branding-help = Site d’aide { $name }

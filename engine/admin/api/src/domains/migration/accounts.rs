@@ -4,6 +4,7 @@
 
 use crate::http::caller::Caller;
 use crate::http::extract::{Authorized, JsonBody, QueryParams};
+use crate::old_servers::check::{self, Selected};
 use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -16,6 +17,7 @@ use estafette_directory::{
 };
 use estafette_types::{AccountId, DomainId};
 use futures_util::StreamExt;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use wire::account_import::ROWS_MAX;
 
@@ -148,17 +150,31 @@ fn select(
     Ok((rows, ids.next().filter(|_| input.all).map(|id| id.0.to_string())))
 }
 
-async fn queue(api: &Api, caller: Caller, domain: DomainId, batch: u64, row: &Row) -> Result<(), ApiError> {
+/// The account of a row, with the credentials that the row gives.
+fn resolve(api: &Api, caller: Caller, domain: DomainId, row: &Row) -> Result<Selected, ApiError> {
     let [name, login, password] = row;
     let account = caller.account(&api.directory(), name)?;
     if account.domain != Some(domain) {
         return Err(Refusal::OtherDomain.into());
     }
     let password = (!password.is_empty()).then(|| super::seal(api, password)).transpose()?;
-    let change = MoveChange::Queue { login: (!login.is_empty()).then(|| login.clone()), password, batch };
-    api.peers
-        .change(caller.actor, caller.origin, MigrationChange::Account(account.id, change).into())
-        .await?;
+    Ok(Selected { account: account.id, login: (!login.is_empty()).then(|| login.clone()), password })
+}
+
+/// Queues an account, unless the check has given a reason against it in `refused`.
+async fn queue(
+    api: &Api,
+    caller: Caller,
+    batch: u64,
+    selected: Result<Selected, ApiError>,
+    refused: &BTreeMap<AccountId, String>,
+) -> Result<(), ApiError> {
+    let Selected { account, login, password } = selected?;
+    if let Some(reason) = refused.get(&account) {
+        return Err(check::failed(reason).into());
+    }
+    let change = MigrationChange::Account(account, MoveChange::Queue { login, password, batch });
+    api.peers.change(caller.actor, caller.origin, change.into()).await?;
     Ok(())
 }
 
@@ -172,16 +188,24 @@ async fn start(
     if domain.state != DomainState::Migrating {
         return Err(Refusal::Migration(MigrationRefusal::NotMigrating).into());
     }
+    let is_forced = input.force;
     let (rows, next) = select(&api.directory(), &domain, input)?;
+    let resolved: Vec<_> = rows.iter().map(|row| resolve(&api, caller, domain.id, row)).collect();
+    let mut refused = BTreeMap::new();
+    if !is_forced {
+        let batch = resolved.iter().flatten().cloned().collect();
+        refused = Box::pin(check::check_batch(&api, caller, &domain, batch)).await?;
+    }
     let latest = api.directory().migration_phases(&domain).filter_map(|(_, _, row)| Some(row?.batch)).max();
     let api = &api;
-    let domain = domain.id;
+    let refused = &refused;
     let batch = latest.unwrap_or(0).saturating_add(1);
-    let results = futures_util::stream::iter(rows).map(|row| async move {
-        let outcome = Box::pin(queue(api, caller, domain, batch, &row)).await;
-        let [account, ..] = row;
-        wire::MigrationStart { account, error: outcome.err().map(ApiError::into_body) }
-    });
+    let results =
+        futures_util::stream::iter(rows.into_iter().zip(resolved)).map(|(row, selected)| async move {
+            let outcome = Box::pin(queue(api, caller, batch, selected, refused)).await;
+            let [account, ..] = row;
+            wire::MigrationStart { account, error: outcome.err().map(ApiError::into_body) }
+        });
     Ok(Json(wire::Page::with_next(results.buffered(CONCURRENT_MAX).collect().await, next)))
 }
 

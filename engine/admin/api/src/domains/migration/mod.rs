@@ -3,12 +3,12 @@
 //! The directory decides who may change what. No response contains a password.
 
 pub(crate) mod accounts;
-pub(crate) mod probe;
 
-use crate::accounts::import::imap::{PASSWORD_MAX_BYTES, host_name};
+use crate::accounts::import::imap::PASSWORD_MAX_BYTES;
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::http::extract::{Authorized, JsonBody, QueryParams};
+use crate::old_servers::settings::{set_own_server, to_wire};
 use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -16,20 +16,10 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
-use estafette_dav_server::import::{LOGIN_PLACEHOLDER, check_url};
-use estafette_directory::{
-    Directory, HostedDomain, ImapSecurity, MasterUser, MigrationChange, MigrationPhase, OldServer,
-    OldService, Refusal, Sealed,
-};
+use estafette_directory::{Directory, HostedDomain, MigrationChange, MigrationPhase, Refusal, Sealed};
 use estafette_types::{DomainId, ForwardPath};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-
-/// The standard ports of each service, with and without implicit TLS (RFC 8314 §7).
-const IMAP_PORTS: (u16, u16) = (993, 143);
-const POP3_PORTS: (u16, u16) = (995, 110);
-const SUBMISSION_PORTS: (u16, u16) = (465, 587);
-const SMTP_PORT: u16 = 25;
 
 pub(crate) fn routes() -> Vec<Route> {
     routes![
@@ -40,7 +30,7 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-fn seal(api: &Api, password: &str) -> Result<Sealed, ApiError> {
+pub(crate) fn seal(api: &Api, password: &str) -> Result<Sealed, ApiError> {
     if !(1..=PASSWORD_MAX_BYTES).contains(&password.len()) || password.contains(['\r', '\n', '\0']) {
         return Err(ApiError::field(
             "password",
@@ -61,26 +51,13 @@ fn status(api: &Api, caller: Caller, domain: DomainId) -> Result<Json<wire::Doma
     }
     let server = directory.old_server(domain.id);
     let reserved = server.is_some_and(|server| server.by_operator);
-    let shown =
-        server.filter(|_| !reserved || caller.is_operator(&directory)).map(|server| wire::OldServer {
-            host: server.host.clone(),
-            imap: server.imap,
-            pop3: server.pop3,
-            submission: server.submission,
-            smtp_host: server.smtp_host.clone(),
-            smtp_port: server.smtp_port,
-            dav_url: server.dav_url.clone(),
-            master: server.master.as_ref().map(|master| master.name.clone()),
-            folders: server.folders.clone(),
-            split_delivery: server.split_delivery,
-            by_operator: server.by_operator,
-        });
+    let shown = server.filter(|_| !reserved || caller.is_operator(&directory)).map(|one| to_wire(one));
     Ok(Json(wire::DomainMigration {
         domain: domain.name.to_string(),
         state: domain.state,
         server: shown,
         reserved,
-        finishing: server.is_some_and(|server| server.finishing_ms.is_some()),
+        finishing: directory.finishing_ms(domain.id).is_some(),
         counts: counts.into_iter().map(|(phase, count)| (phase.to_string(), count)).collect(),
         uncollected,
     }))
@@ -95,87 +72,6 @@ async fn show(
     status(&api, caller, domain)
 }
 
-/// The server after `input`, without its master user.
-fn merge(
-    former: Option<&OldServer>,
-    input: &wire::OldServerUpdate,
-    is_operator: bool,
-) -> Result<OldServer, ApiError> {
-    let service = |before: Option<OldService>, update: Option<wire::OldServiceUpdate>, ports: (u16, u16)| {
-        let standard = |security| if security == ImapSecurity::Tls { ports.0 } else { ports.1 };
-        let update = update.unwrap_or_default();
-        let security =
-            update.security.or(input.security).or(before.map(|one| one.security)).unwrap_or_default();
-        let unusual = before.filter(|one| one.port != standard(one.security)).map(|one| one.port);
-        OldService { port: update.port.or(unusual).unwrap_or_else(|| standard(security)), security }
-    };
-    let optional =
-        |before: Option<Option<OldService>>, update: Option<Option<wire::OldServiceUpdate>>, ports| {
-            let exists = update.map_or(before != Some(None), |update| update.is_some());
-            exists.then(|| service(before.flatten(), update.flatten(), ports))
-        };
-    let host = input.host.as_ref().or(former.map(|one| &one.host));
-    let host = host_name("host", host.map_or("", String::as_str))?;
-    let smtp_host = former.filter(|one| one.smtp_host != one.host).map(|one| &one.smtp_host);
-    // A small correction by an operator must not lift the guard from a name that a customer controls.
-    let takes_over = former.is_none_or(|one| one.by_operator || one.host != host) || input.password.is_some();
-    let is_takeover = is_operator && takes_over && former.is_some_and(|one| !one.by_operator);
-    if is_takeover {
-        let reason = "a customer has entered this host; name it yourself to confirm it";
-        if input.host.is_none() {
-            return Err(ApiError::field("host", reason));
-        }
-        if input.smtp_host.is_none() && smtp_host.is_some() {
-            return Err(ApiError::field("smtp_host", reason));
-        }
-        if input.split_delivery.is_none() && former.is_some_and(|one| one.split_delivery) {
-            return Err(ApiError::field(
-                "split_delivery",
-                "a customer has switched it on; say whether it stays",
-            ));
-        }
-    }
-    // No choice of a customer gains the trust that an operator's server has.
-    let former = former.filter(|_| !is_takeover);
-    let folders = input.folders.as_ref().or(former.map(|one| &one.folders)).cloned().unwrap_or_default();
-    folders.check().map_err(|reason| ApiError::field("folders", reason))?;
-    Ok(OldServer {
-        imap: service(former.map(|one| one.imap), input.imap, IMAP_PORTS),
-        pop3: optional(former.map(|one| one.pop3), input.pop3, POP3_PORTS),
-        submission: optional(former.map(|one| one.submission), input.submission, SUBMISSION_PORTS),
-        smtp_host: host_name("smtp_host", input.smtp_host.as_ref().or(smtp_host).unwrap_or(&host))?,
-        smtp_port: input.smtp_port.or(former.map(|one| one.smtp_port)).unwrap_or(SMTP_PORT),
-        host,
-        master: None,
-        folders,
-        split_delivery: input.split_delivery.unwrap_or(former.is_some_and(|one| one.split_delivery)),
-        by_operator: is_operator && takes_over,
-        finishing_ms: None,
-        dav_url: dav_url(former, input, is_operator)?,
-    })
-}
-
-/// The DAV URL after `input`.
-fn dav_url(
-    former: Option<&OldServer>,
-    input: &wire::OldServerUpdate,
-    is_operator: bool,
-) -> Result<Option<String>, ApiError> {
-    let url = input.dav_url.clone().unwrap_or_else(|| former.and_then(|one| one.dav_url.clone()));
-    let Some(url) = url else { return Ok(None) };
-    // Stored passwords go to one host, which DNS must not choose.
-    let url = if url.contains("://") { url.trim().to_owned() } else { format!("https://{}", url.trim()) };
-    check_url(&url, is_operator).map_err(|reason| ApiError::invalid("dav_url", "invalid-dav-url", reason))?;
-    let has_master =
-        input.master.as_ref().map_or(former.is_some_and(|one| one.master.is_some()), Option::is_some);
-    if has_master && !url.contains(LOGIN_PLACEHOLDER) {
-        let reason =
-            format!("with a master user, give the URL of a principal with {LOGIN_PLACEHOLDER} in it");
-        return Err(ApiError::invalid("dav_url", "dav-url-without-login", reason));
-    }
-    Ok(Some(url))
-}
-
 /// Handles [`op::SetOldServer`].
 async fn set_server(
     State(api): State<Api>,
@@ -183,30 +79,7 @@ async fn set_server(
     Authorized(domain): Authorized<DomainId>,
     JsonBody(input): JsonBody<wire::OldServerUpdate>,
 ) -> Result<Json<wire::DomainMigration>, ApiError> {
-    let former = api.directory().old_server(domain).cloned();
-    if former.as_ref().is_some_and(|former| former.by_operator) {
-        caller.require_operator(&api.directory())?;
-    }
-    let mut server = merge(former.as_deref(), &input, caller.is_operator(&api.directory()))?;
-    // Every connection passes the guard. For an address, the answer is known already.
-    for (field, host) in [("host", &server.host), ("smtp_host", &server.smtp_host)] {
-        if let (Ok(address), false) = (host.parse(), server.by_operator) {
-            api.for_domains.net.guard().check(address).map_err(|error| ApiError::field(field, error))?;
-        }
-    }
-    let keeps_master = input.master.is_none();
-    let forgets_passwords = input.forget_passwords;
-    server.master = match (input.master.flatten(), input.password) {
-        (Some(name), password) => {
-            Some(MasterUser { name, password: seal(&api, &password.unwrap_or_default())? })
-        }
-        (None, Some(_)) => {
-            return Err(ApiError::field("master", "a password needs the name of the master user"));
-        }
-        (None, None) => None,
-    };
-    let change = MigrationChange::SetOldServer { domain, server, keeps_master, forgets_passwords };
-    api.peers.change(caller.actor, caller.origin, change.into()).await?;
+    set_own_server(&api, caller, domain, input).await?;
     status(&api, caller, domain)
 }
 
@@ -258,6 +131,21 @@ async fn require_administrator(api: &Api, domain: &HostedDomain) -> Result<(), A
     Err(error.value("address", address.to_string()).into())
 }
 
+/// Begins the last collection of a domain, after which it goes live.
+pub(crate) async fn finish_domain(
+    api: &Api,
+    caller: Caller,
+    domain: Arc<HostedDomain>,
+    without_passwords: bool,
+) -> Result<(), ApiError> {
+    if !without_passwords {
+        require_passwords(&api.directory(), &domain)?;
+    }
+    require_administrator(api, &domain).await?;
+    api.peers.change(caller.actor, caller.origin, MigrationChange::Finish(domain.id).into()).await?;
+    Ok(())
+}
+
 /// Handles [`op::FinishDomainMigration`].
 async fn finish(
     State(api): State<Api>,
@@ -265,11 +153,6 @@ async fn finish(
     Authorized(domain): Authorized<Arc<HostedDomain>>,
     QueryParams(query): QueryParams<wire::MigrationFinishQuery>,
 ) -> Result<Json<wire::DomainMigration>, ApiError> {
-    if !query.without_passwords {
-        require_passwords(&api.directory(), &domain)?;
-    }
-    require_administrator(&api, &domain).await?;
-    let change = MigrationChange::Finish(domain.id);
-    api.peers.change(caller.actor, caller.origin, change.into()).await?;
+    finish_domain(&api, caller, Arc::clone(&domain), query.without_passwords).await?;
     status(&api, caller, domain.id)
 }

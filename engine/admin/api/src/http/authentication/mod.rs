@@ -12,11 +12,9 @@ use crate::http::connection::Connection;
 use crate::http::error::Coded;
 use crate::{Api, ApiError, ListenerKind};
 use axum::body::Body;
-use axum::extract::{ConnectInfo, Request};
+use axum::extract::ConnectInfo;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
-use axum::middleware::Next;
-use axum::response::Response;
+use axum::http::{HeaderMap, StatusCode, header};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use estafette_api_types::SignInState;
 use estafette_auth::request::TOKEN_PREFIX;
@@ -456,22 +454,6 @@ pub(crate) fn credentials(parts: &Parts) -> Result<(String, String), ApiError> {
     let pair = String::from_utf8(bytes).map_err(|_| ApiError::AuthenticationRequired)?;
     let (name, password) = pair.split_once(':').ok_or(ApiError::AuthenticationRequired)?;
     Ok((name.to_owned(), password.to_owned()))
-}
-
-/// Middleware that replaces the Basic challenge unless the client may want it, because a browser
-/// would answer it with its own password dialog.
-pub(crate) async fn challenge(request: Request, next: Next) -> Response {
-    let has_token = |headers: &HeaderMap| {
-        let scheme = headers.get(header::AUTHORIZATION).and_then(|value| value.as_bytes().get(..7));
-        scheme.is_some_and(|scheme| scheme.eq_ignore_ascii_case(b"bearer "))
-    };
-    let headers = request.headers();
-    let replace = cookie::is_application(headers) || cookie::is_present(headers) || has_token(headers);
-    let mut response = next.run(request).await;
-    if let Some(challenge) = response.headers_mut().get_mut(header::WWW_AUTHENTICATE).filter(|_| replace) {
-        *challenge = HeaderValue::from_static("Bearer realm=\"Estafette\"");
-    }
-    response
 }
 
 impl Caller {

@@ -153,7 +153,7 @@ fn add_remaining_access(directory: &Directory, caller: Caller, id: AccountId, re
     if !account.role.is_provider() && directory.openid_provider_of(account).is_some() {
         result.external_steps.push(wire::ExternalStep::IdentityProvider);
     }
-    if directory.account_home(account) != AccountHome::Here {
+    if directory.login_home(account) != AccountHome::Here {
         result.external_steps.push(wire::ExternalStep::OldServer);
     }
 }

@@ -247,6 +247,7 @@ impl Dialer<'_> {
             Broken::Session(Failure { stage, mut reply }) => {
                 let step = match stage {
                     Stage::Greeting => "receiving the initial server greeting",
+                    Stage::Hello if self.route.is_lmtp() => "performing the LHLO handshake",
                     Stage::Hello => "performing the EHLO handshake",
                     Stage::Tls => "starting TLS",
                     Stage::Login => "authenticating",

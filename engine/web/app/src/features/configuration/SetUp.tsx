@@ -11,6 +11,7 @@ import { SettingField } from './SettingField';
 import {
   isSame,
   isUndecided,
+  labelOf,
   pick,
   sectionOf,
   toRequest,
@@ -66,7 +67,7 @@ function Results({ trial: { results = [], error } }: { trial: Trial }) {
 function Input({ setting, draft: { form, settings } }: { setting: Setting; draft: Draft }) {
   const t = useT();
   const { key } = setting;
-  const id = `configuration-key-${key.replace(/[._]/g, '-')}`;
+  const id = labelOf(key);
   const lock = lockOf(setting, settings);
   // A secret in a file of the node takes precedence over the shared one.
   const file = pick(settings, [`${key}_file`])[0]?.value;

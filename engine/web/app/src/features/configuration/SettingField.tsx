@@ -1,6 +1,6 @@
 // Makes the field of a setting from its declaration.
 
-import { useT } from '@/i18n';
+import { translateOr, useT } from '@/i18n';
 import {
   Button,
   Fieldset,
@@ -15,7 +15,7 @@ import {
 } from '@/ui';
 import { ArrowUp, Plus, Trash2 } from 'lucide-react';
 import { ServerText } from './display';
-import { nameOf, REDACTED, type Declaration, type Values } from './values';
+import { labelOf, nameOf, REDACTED, type Declaration, type Values } from './values';
 
 /** A text whose default is longer than this gets a field of several lines. */
 const LINE_MAX = 80;
@@ -35,7 +35,8 @@ function SecretField(props: FieldProps<string>) {
   return <TextField {...props} readOnly value={t('configuration-secret-set')} suffix={replace} />;
 }
 
-function TablesField({ setting: { fields = [] }, value, onChange, label, help }: Props) {
+function TablesField({ setting: { fields = [] }, value, onChange, ...props }: Props) {
+  const { label, help, disabled } = props;
   const t = useT();
   const tables = (value ?? []) as Values[];
   const splice = (index: number, count: number, ...added: Values[]) =>
@@ -43,12 +44,15 @@ function TablesField({ setting: { fields = [] }, value, onChange, label, help }:
   const blank = Object.fromEntries(fields.map((field) => [nameOf(field.key), field.default]));
   const member = (table: Values, index: number, field: Declaration) => {
     const name = nameOf(field.key);
+    const id = labelOf(field.key);
+    const translated = translateOr(id, '');
     return (
       <SettingField
         key={name}
         setting={field}
-        label={name}
-        help={<ServerText text={field.description} />}
+        label={translated || name}
+        help={translated ? translateOr(`${id}-help`, '') : <ServerText text={field.description} />}
+        disabled={disabled}
         value={table[name]}
         onChange={(changed) => splice(index, 1, { ...table, [name]: changed })}
       />
@@ -64,19 +68,25 @@ function TablesField({ setting: { fields = [] }, value, onChange, label, help }:
               <Button
                 small
                 icon={ArrowUp}
+                disabled={disabled}
                 onPress={() => splice(index - 1, 2, table, tables[index - 1])}
               >
                 {t('configuration-table-up')}
               </Button>
             )}
-            <Button small icon={Trash2} onPress={() => splice(index, 1)}>
+            <Button small icon={Trash2} disabled={disabled} onPress={() => splice(index, 1)}>
               {t('remove')}
             </Button>
           </Row>
         </Fieldset>
       ))}
       <Row>
-        <Button small icon={Plus} onPress={() => splice(tables.length, 0, blank)}>
+        <Button
+          small
+          icon={Plus}
+          disabled={disabled}
+          onPress={() => splice(tables.length, 0, blank)}
+        >
           {t('configuration-table-add')}
         </Button>
       </Row>

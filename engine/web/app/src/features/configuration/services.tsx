@@ -20,6 +20,7 @@ const RELAY = [
   'relay.verify_certificate',
   'relay.username',
   'relay.password',
+  'relay.routes',
 ];
 const DNS_UPDATE = [
   'dns_update.server',

@@ -23,6 +23,8 @@ export const RECOVERY_KEYS = [
 
 export const sectionOf = (key: string) => key.slice(0, key.indexOf('.'));
 export const nameOf = (key: string) => key.slice(key.lastIndexOf('.') + 1);
+/** The ID of a setting's label, if it has one. That of its help has `-help` at the end. */
+export const labelOf = (key: string) => `configuration-key-${key.replace(/[._]/g, '-')}`;
 export const isSame = (one: unknown, other: unknown) =>
   JSON.stringify(one) === JSON.stringify(other);
 

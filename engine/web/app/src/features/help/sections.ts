@@ -93,6 +93,8 @@ export const SECTIONS = new Map(
     '/operator/filter': 'server-filter',
     '/operator/jobs': 'dashboard',
     '/operator/log': 'log',
+    '/operator/old-servers': 'old-servers',
+    '/operator/old-servers/$server': 'old-servers',
     '/operator/plans': 'plans',
     '/operator/queue': 'queue',
     '/operator/security': 'access',

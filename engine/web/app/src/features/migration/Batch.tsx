@@ -3,6 +3,7 @@ import { inDomain } from '@/features/domains/shared';
 import { errorText, useT } from '@/i18n';
 import {
   Alert,
+  Checkbox,
   Dialog,
   FileField,
   Form,
@@ -33,8 +34,13 @@ export function Batch({
   const [file, setFile] = useState<File | null>(null);
   const [rows, setRows] = useState<Start[]>();
   const form = useForm({
-    initial: { scope: 'count' as 'count' | 'all' | 'csv', count: 10 as number | null, csv: '' },
-    submit: ({ scope, count, csv }) => {
+    initial: {
+      scope: 'count' as 'count' | 'all' | 'csv',
+      count: 10 as number | null,
+      csv: '',
+      force: false,
+    },
+    submit: ({ scope, count, csv, force }) => {
       const selection =
         chosen.length > 0
           ? { accounts: chosen }
@@ -44,7 +50,7 @@ export function Batch({
         call(
           api.POST('/domains/{domain}/migration/batches', {
             ...inDomain(domain),
-            body: { ...selection, after },
+            body: { ...selection, force, after },
           }),
         ),
       );
@@ -101,6 +107,11 @@ export function Batch({
             />
           </>
         )}
+        <Checkbox
+          {...form.field('force')}
+          label={t('migration-insist')}
+          help={t('migration-insist-help')}
+        />
         {rows && <Result rows={rows} />}
       </Form>
     </Dialog>

@@ -3,11 +3,12 @@ import { path, useAccess, useDomain } from '@/app';
 import { changeDomain } from '@/features/domains/actions';
 import { inDomain, useDomainDetails } from '@/features/domains/shared';
 import { withWaiver } from '@/features/domains/waiver';
-import { useFormat, useT } from '@/i18n';
-import { Alert, Button, Card, confirm, Details, Grid, Loaded, Muted, Page, Row, Stack } from '@/ui';
+import { useT } from '@/i18n';
+import { Alert, Button, Card, confirm, Grid, Loaded, Muted, Page, Row, Stack } from '@/ui';
 import { Import } from 'lucide-react';
+import { Counts } from './Counts';
+import { DomainServer } from './DomainServer';
 import { Moves } from './Moves';
-import { OldServer } from './OldServer';
 import { PHASES, REFRESH, type PartProps } from './shared';
 
 /** The proofs after which a customer may end the preparation itself. */
@@ -32,7 +33,7 @@ export default function Migration() {
             <Stack>
               <Grid>
                 <State {...part} />
-                <OldServer {...part} />
+                <DomainServer {...part} />
               </Grid>
               {status.state !== 'live' && <Moves {...part} />}
             </Stack>
@@ -44,21 +45,15 @@ export default function Migration() {
 }
 
 function State({ status, mayChange }: PartProps) {
-  const [t, f, { operator, role }] = [useT(), useFormat(), useAccess()];
+  const t = useT();
+  const { operator, role } = useAccess();
   const { state, counts, finishing, uncollected } = status;
   const proof = useDomainDetails(status.domain).data?.domain.proof;
   const isClaim = proof !== undefined && !proof.method;
   const mayGoLive = role === 'reseller' || PROOFS_BY_DNS.includes(proof?.method ?? '');
   return (
     <Card title={t(`domains-state-${state}`)} description={t(`domains-state-${state}-help`)}>
-      {state !== 'live' && (
-        <Details
-          items={PHASES.map(
-            (phase) =>
-              counts[phase] > 0 && [t(`migration-phase-${phase}`), f.number(counts[phase])],
-          )}
-        />
-      )}
+      {state !== 'live' && <Counts counts={counts} />}
       {isClaim && <Alert>{t('migration-needs-proof')}</Alert>}
       {finishing && <Alert>{t('migration-finishing')}</Alert>}
       {uncollected > 0 && (

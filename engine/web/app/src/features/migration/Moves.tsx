@@ -1,27 +1,15 @@
-import { api, call, useGet, type Schemas } from '@/api';
-import { FolderTable } from '@/features/import/MailImport';
+import { api, call, type Schemas } from '@/api';
 import { Phrase } from '@/features/phrases/phrase';
 import { useFormat, useT } from '@/i18n';
-import {
-  Alert,
-  Badge,
-  Button,
-  confirm,
-  DataTable,
-  Dialog,
-  Loaded,
-  Muted,
-  Stack,
-  type Column,
-} from '@/ui';
+import { Badge, Button, DataTable, Muted, Stack, type Column } from '@/ui';
 import { Play } from 'lucide-react';
 import { useState } from 'react';
 import { Batch } from './Batch';
+import { markAction, MoveDetails, ofMove } from './MoveDetails';
 import { PHASES, REFRESH, TONES, type PartProps } from './shared';
 
 type Move = Schemas['AccountMigration'];
 
-const ofMove = (move: Move) => ({ params: { path: { account: move.username } } });
 const isResting = ({ phase }: Move) => phase === 'unmoved' || phase === 'failed';
 const isActive = (move: Move) => !isResting(move) && move.phase !== 'moved';
 const cancel = (move: Move) => call(api.DELETE('/accounts/{account}/migration', ofMove(move)));
@@ -86,13 +74,6 @@ export function Moves({ status: { domain, state, server }, mayChange }: PartProp
   const [chosen, setChosen] = useState<Move[]>();
   const [shown, setShown] = useState<Move>();
   const hidden = !mayChange || state !== 'migrating' || !server;
-  const mark = (move: Move, moved: boolean) => {
-    const id = moved ? 'migration-mark' : 'migration-unmark';
-    const onAction = async () =>
-      (await confirm({ title: move.address, body: t(`${id}-help`), action: t(id) })) &&
-      call(api.PATCH('/accounts/{account}/migration', { ...ofMove(move), body: { moved } }));
-    return { label: t(id), onAction };
-  };
   const options = PHASES.map((value) => ({ value, label: t(`migration-phase-${value}`) }));
   return (
     <>
@@ -148,10 +129,13 @@ export function Moves({ status: { domain, state, server }, mayChange }: PartProp
             onAction: () => cancel(move),
           },
           {
-            ...mark(move, true),
+            ...markAction(t, move, true),
             hidden: !(isResting(move) || move.generated) || (!mayChange && move.batch > 0),
           },
-          { ...mark(move, false), hidden: !mayChange || move.phase !== 'moved' || move.copied },
+          {
+            ...markAction(t, move, false),
+            hidden: !mayChange || move.phase !== 'moved' || move.copied,
+          },
         ]}
       />
       {chosen && (
@@ -163,35 +147,5 @@ export function Moves({ status: { domain, state, server }, mayChange }: PartProp
       )}
       {shown && <MoveDetails move={shown} onClose={() => setShown(undefined)} />}
     </>
-  );
-}
-
-function MoveDetails({ move, onClose }: { move: Move; onClose: () => void }) {
-  const t = useT();
-  const query = useGet('/accounts/{account}/migration', ofMove(move), REFRESH);
-  return (
-    <Dialog wide title={move.address} onClose={onClose}>
-      <Loaded query={query}>
-        {({ phase, error, differences, folders }) => (
-          <Stack>
-            <p>
-              <Badge tone={TONES[phase]}>{t(`migration-phase-${phase}`)}</Badge>{' '}
-              {phase === 'failed' && t('migration-failed-help')}
-            </p>
-            {error && <Alert tone="danger">{error}</Alert>}
-            {differences.length > 0 && (
-              <Alert tone="warning" title={t('migration-differences')}>
-                {differences.map((difference, index) => (
-                  <p key={index}>
-                    <Phrase of={difference} />
-                  </p>
-                ))}
-              </Alert>
-            )}
-            {folders.length > 0 && <FolderTable folders={folders} />}
-          </Stack>
-        )}
-      </Loaded>
-    </Dialog>
   );
 }

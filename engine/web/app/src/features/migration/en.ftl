@@ -72,3 +72,125 @@ migration-mark = Mark as moved
 migration-mark-help = The account is switched without a copy or a comparison. Use this for an account that the old server never had, or to accept the differences.
 migration-unmark = Mark as on the old server
 migration-unmark-help = Its mail and its logins then belong to the old server, until it is moved.
+migration-accounts-moved = Accounts served here
+migration-login-format = Login names
+migration-login-format-help = How the old server names its users, with { "{local}" } and { "{domain}" } for the parts of the address.
+migration-server-shared = This domain belongs to the old server
+migration-insist = Start although the check has not passed
+migration-insist-help = Moves may fail, and the mail of moved accounts may be refused or taken for spam.
+migration-finding-error = Error
+migration-finding-warning = Warning
+migration-finding-all = Show the list of { $count }
+migration-finding-first = The list has the first { $shown } of { $count }. Correct these, and check again.
+migration-finding-records = Download { $count } records
+migration-finding-copy = Copy the record for { $name }
+
+# The pages of the old servers.
+
+old-servers-help = Moves all domains of another mail server here, while its users go on working.
+old-servers-create = Add an old server
+old-servers-empty = No old servers
+old-servers-empty-help = Name the server that you want to leave, and then add its domains.
+old-servers-name-help = Commands refer to the server by this name.
+old-servers-of-domain = Used by this domain alone
+old-servers-delete-title = Delete { $name }?
+old-servers-delete-help = Its settings and passwords are erased, and it gets no more mail from here. The domains and accounts stay.
+old-servers-progress = Progress
+old-servers-stage-empty = No domains
+old-servers-stage-preparing = Preparing
+old-servers-stage-proxying = Not started
+old-servers-stage-moving = Moving
+old-servers-stage-paused = Paused
+old-servers-stage-ended = Waves ended
+old-servers-stage-finishing = Finishing
+old-servers-stage-finished = Finished
+old-servers-advice-empty = First add the domains of this server.
+old-servers-advice-preparing = Run the check and remedy its findings. Then take over the mail and the logins.
+old-servers-advice-proxying = Point the host names and the MX records here. Start the move when no client reaches the old server directly any more.
+old-servers-advice-moving = The accounts are moving in waves. The move goes on if you close this page, and after a restart.
+old-servers-advice-waiting = The remaining accounts move as soon as their users have logged in, or their imports have ended.
+old-servers-advice-paused = The waves copy no account. Late mail is still collected from the old mailboxes.
+old-servers-advice-ended = Some accounts are still on the old server. Remedy the causes and try them again.
+old-servers-advice-complete = All accounts have moved. Finish when the old server’s queue is empty.
+old-servers-advice-finishing = Late mail is being collected once more. The domains go live afterwards.
+old-servers-advice-finished = All domains are live. Remove them from the old server, disable its master user, and take it out of the SPF and DKIM records.
+old-servers-time-left = About { $time } left
+old-servers-time-unknown = Estimating the time left
+old-servers-active = Wave { $wave }. Accounts being moved now: { $count }. Limit: { $parallel } mailboxes.
+old-servers-domains-live = Domains live
+old-servers-state-preparing = Preparing
+old-servers-state-migrating = Migrating
+old-servers-state-finishing = Finishing
+old-servers-state-live = Live
+old-servers-failed = { $count } failed
+old-servers-inventory-help = This command on a node creates the domains with their accounts and forwarders. You can also add domains that exist here.
+old-servers-add = Add domains
+old-servers-add-help = Domains that exist here, one on each line.
+old-servers-add-none = No other domain has an old server on this host.
+old-servers-same-host = Add all domains whose own old server has this host
+old-servers-same-host-help = Their moves go on, with the settings of this server.
+old-servers-remove-help = The domain and its accounts stay here, and no longer use this old server.
+old-servers-refusals = Domains accepted: { $done }. Refused: { $refused }.
+old-servers-check = Check
+old-servers-check-run = Run the check
+old-servers-check-again = Check again
+old-servers-check-none = Not checked
+old-servers-check-none-help = The check covers SPF and DKIM, the certificates, the old server’s trust, the login names, and the room for each mailbox.
+old-servers-check-running = The check is running
+old-servers-check-passed = The check has passed
+old-servers-check-passed-help = It has found nothing that stops a move.
+old-servers-check-failed = The check has failed
+old-servers-check-failed-help = { $errors ->
+        [one] One error needs a remedy before the move.
+       *[other] { $errors } errors need a remedy before the move.
+    }
+old-servers-check-outdated = The check is outdated
+old-servers-check-outdated-help = It is more than an hour old, or the server, its domains or their accounts have changed.
+old-servers-check-scope = Checked on { $time }. Domains: { $domains }. Accounts: { $accounts }. Mail found: { $size }.
+old-servers-proxy = Take over mail and logins
+old-servers-proxy-help = This server then accepts the mail and the logins of all these domains, and passes those of unmoved accounts on. No account is moved yet. Afterwards, point the MX records and the host names here.
+old-servers-start = Start the move
+old-servers-start-help = Close the old IMAP and POP3 ports to all hosts but the nodes first. Mail programs reconnect once, and a moved account cannot return.
+old-servers-retry = Try the remaining accounts
+old-servers-parallel = Mailboxes open at once
+old-servers-parallel-help = Limits the load on the old server. The users’ own sessions do not count.
+old-servers-load = Limit the load
+old-servers-pause = Pause
+old-servers-resume = Resume
+old-servers-cancel-help = The moved accounts stay here, and the others stay on the old server. You can start again later.
+old-servers-finish = Finish
+old-servers-finish-help = Late mail is collected once more. Each domain whose accounts have all moved then goes live, and its stored passwords are erased.
+old-servers-without-passwords = Also finish domains with unknown passwords
+old-servers-without-passwords-help = Users whose password was neither imported nor learned at a login will need a new one.
+old-servers-attention-tab = { $count ->
+        [0] Attention
+       *[other] Attention ({ $count })
+    }
+old-servers-attention-count = { $count ->
+        [one] One account needs attention.
+       *[other] { $count } accounts need attention.
+    }
+old-servers-attention-show = Show
+old-servers-attention-none = No account needs attention
+old-servers-reason = Problem
+old-servers-remedy = Remedy
+old-servers-reason-failed = Failed
+old-servers-remedy-failed = Remove the cause and move it again, or mark it as moved to accept the result.
+old-servers-reason-retrying = Retrying
+old-servers-remedy-retrying = The move tries again by itself. Check that the old server is running.
+old-servers-reason-cancelled = Cancelled
+old-servers-remedy-cancelled = Move it again.
+old-servers-reason-skipped = Created later
+old-servers-remedy-skipped = Move it, or mark it as moved if the old server never had it.
+old-servers-reason-no-password = No password
+old-servers-remedy-no-password = Give the old server a master user, or wait until the user has logged in.
+old-servers-reason-unconfirmed-login = Unconfirmed login name
+old-servers-remedy-unconfirmed-login = Wait until the user has logged in, or move it with a CSV file that gives its login name.
+old-servers-reason-importing = Import running
+old-servers-remedy-importing = Wait until its mail import has ended, or cancel that import.
+old-servers-reason-no-mailbox = No mailbox
+old-servers-remedy-no-mailbox = Switch its mailbox on, or mark it as moved.
+old-servers-reason-collection-failed = Late mail not collected
+old-servers-remedy-collection-failed = Keep its old mailbox and password until the domain is live.
+old-servers-reason-awaits-password = Password unknown
+old-servers-remedy-awaits-password = Wait until the user has logged in, or set a password here.

@@ -72,3 +72,125 @@ migration-mark = Marquer comme transféré
 migration-mark-help = Le compte bascule sans copie ni comparaison. Cela convient à un compte que l’ancien serveur n’a jamais eu, ou pour accepter les différences.
 migration-unmark = Marquer comme sur l’ancien serveur
 migration-unmark-help = Son courrier et ses connexions relèvent alors de l’ancien serveur, jusqu’à son transfert.
+migration-accounts-moved = Comptes servis ici
+migration-login-format = Identifiants
+migration-login-format-help = La façon dont l’ancien serveur nomme ses utilisateurs, avec { "{local}" } et { "{domain}" } pour les parties de l’adresse.
+migration-server-shared = Ce domaine appartient à l’ancien serveur
+migration-insist = Démarrer sans vérification réussie
+migration-insist-help = Des transferts peuvent échouer, et le courrier des comptes transférés peut être refusé ou pris pour du spam.
+migration-finding-error = Erreur
+migration-finding-warning = Avertissement
+migration-finding-all = Afficher la liste des { $count }
+migration-finding-first = La liste contient les { $shown } premiers sur { $count }. Corrigez-les, puis vérifiez de nouveau.
+migration-finding-records = Télécharger { $count } enregistrements
+migration-finding-copy = Copier l’enregistrement de { $name }
+
+# The pages of the old servers.
+
+old-servers-help = Transfère ici tous les domaines d’un autre serveur de messagerie, pendant que ses utilisateurs travaillent.
+old-servers-create = Ajouter un ancien serveur
+old-servers-empty = Aucun ancien serveur
+old-servers-empty-help = Indiquez le serveur que vous voulez quitter, puis ajoutez ses domaines.
+old-servers-name-help = Les commandes désignent le serveur par ce nom.
+old-servers-of-domain = Utilisé par ce seul domaine
+old-servers-delete-title = Supprimer { $name } ?
+old-servers-delete-help = Ses réglages et mots de passe sont effacés, et il ne reçoit plus de courrier d’ici. Les domaines et les comptes restent.
+old-servers-progress = Avancement
+old-servers-stage-empty = Aucun domaine
+old-servers-stage-preparing = En préparation
+old-servers-stage-proxying = Non démarré
+old-servers-stage-moving = Transfert en cours
+old-servers-stage-paused = En pause
+old-servers-stage-ended = Vagues terminées
+old-servers-stage-finishing = Finalisation
+old-servers-stage-finished = Terminé
+old-servers-advice-empty = Ajoutez d’abord les domaines de ce serveur.
+old-servers-advice-preparing = Lancez la vérification et corrigez ce qu’elle signale. Reprenez ensuite le courrier et les connexions.
+old-servers-advice-proxying = Faites pointer ici les noms d’hôte et les enregistrements MX. Démarrez le transfert quand plus aucun client n’atteint directement l’ancien serveur.
+old-servers-advice-moving = Les comptes sont transférés par vagues. Le transfert continue si vous fermez cette page, et après un redémarrage.
+old-servers-advice-waiting = Les comptes restants seront transférés dès que leurs utilisateurs se seront connectés ou que leurs importations seront terminées.
+old-servers-advice-paused = Les vagues ne copient aucun compte. Le courrier tardif est toujours relevé dans les anciennes boîtes.
+old-servers-advice-ended = Des comptes sont encore sur l’ancien serveur. Corrigez les causes, puis réessayez.
+old-servers-advice-complete = Tous les comptes sont transférés. Terminez quand la file d’attente de l’ancien serveur est vide.
+old-servers-advice-finishing = Le courrier tardif est relevé une dernière fois. Les domaines seront ensuite mis en service.
+old-servers-advice-finished = Tous les domaines sont en service. Retirez-les de l’ancien serveur, désactivez son utilisateur maître et retirez-le des enregistrements SPF et DKIM.
+old-servers-time-left = Encore { $time } environ
+old-servers-time-unknown = Estimation du temps restant
+old-servers-active = Vague { $wave }. Comptes en cours de transfert : { $count }. Limite : { $parallel } boîtes.
+old-servers-domains-live = Domaines en service
+old-servers-state-preparing = En préparation
+old-servers-state-migrating = En migration
+old-servers-state-finishing = Finalisation
+old-servers-state-live = En service
+old-servers-failed = { $count } en échec
+old-servers-inventory-help = Cette commande, lancée sur un nœud, crée les domaines avec leurs comptes et leurs redirections. Vous pouvez aussi ajouter des domaines qui existent ici.
+old-servers-add = Ajouter des domaines
+old-servers-add-help = Des domaines qui existent ici, un par ligne.
+old-servers-add-none = Aucun autre domaine n’a d’ancien serveur sur cet hôte.
+old-servers-same-host = Ajouter tous les domaines dont le propre ancien serveur a cet hôte
+old-servers-same-host-help = Leurs transferts continuent, avec les réglages de ce serveur.
+old-servers-remove-help = Le domaine et ses comptes restent ici, et n’utilisent plus cet ancien serveur.
+old-servers-refusals = Domaines acceptés : { $done }. Refusés : { $refused }.
+old-servers-check = Vérification
+old-servers-check-run = Lancer la vérification
+old-servers-check-again = Vérifier de nouveau
+old-servers-check-none = Non vérifié
+old-servers-check-none-help = La vérification porte sur SPF et DKIM, les certificats, la confiance de l’ancien serveur, les identifiants et la place pour chaque boîte.
+old-servers-check-running = La vérification est en cours
+old-servers-check-passed = La vérification a réussi
+old-servers-check-passed-help = Elle n’a rien trouvé qui empêche un transfert.
+old-servers-check-failed = La vérification a échoué
+old-servers-check-failed-help = { $errors ->
+        [one] Une erreur doit être corrigée avant le transfert.
+       *[other] { $errors } erreurs doivent être corrigées avant le transfert.
+    }
+old-servers-check-outdated = La vérification est périmée
+old-servers-check-outdated-help = Elle date de plus d’une heure, ou le serveur, ses domaines ou leurs comptes ont changé.
+old-servers-check-scope = Vérifié le { $time }. Domaines : { $domains }. Comptes : { $accounts }. Courrier trouvé : { $size }.
+old-servers-proxy = Reprendre courrier et connexions
+old-servers-proxy-help = Ce serveur acceptera le courrier et les connexions de tous ces domaines, et relaiera ceux des comptes non transférés. Aucun compte n’est encore transféré. Faites ensuite pointer les enregistrements MX et les noms d’hôte ici.
+old-servers-start = Démarrer le transfert
+old-servers-start-help = Fermez d’abord les anciens ports IMAP et POP3 à tous les hôtes sauf les nœuds. Les logiciels de messagerie se reconnectent une fois, et le transfert d’un compte est définitif.
+old-servers-retry = Réessayer les comptes restants
+old-servers-parallel = Boîtes ouvertes à la fois
+old-servers-parallel-help = Limite la charge de l’ancien serveur. Les sessions des utilisateurs ne comptent pas.
+old-servers-load = Limiter la charge
+old-servers-pause = Mettre en pause
+old-servers-resume = Reprendre
+old-servers-cancel-help = Les comptes transférés restent ici, et les autres restent sur l’ancien serveur. Vous pourrez redémarrer plus tard.
+old-servers-finish = Terminer
+old-servers-finish-help = Le courrier tardif est relevé une dernière fois. Chaque domaine dont tous les comptes sont transférés est ensuite mis en service, et ses mots de passe enregistrés sont effacés.
+old-servers-without-passwords = Terminer aussi les domaines ayant des mots de passe inconnus
+old-servers-without-passwords-help = Les utilisateurs dont le mot de passe n’a été ni importé ni appris lors d’une connexion auront besoin d’un nouveau.
+old-servers-attention-tab = { $count ->
+        [0] À traiter
+       *[other] À traiter ({ $count })
+    }
+old-servers-attention-count = { $count ->
+        [one] Un compte demande votre attention.
+       *[other] { $count } comptes demandent votre attention.
+    }
+old-servers-attention-show = Afficher
+old-servers-attention-none = Aucun compte ne demande votre attention
+old-servers-reason = Problème
+old-servers-remedy = Solution
+old-servers-reason-failed = Échec
+old-servers-remedy-failed = Corrigez la cause et transférez-le de nouveau, ou marquez-le comme transféré pour accepter le résultat.
+old-servers-reason-retrying = Nouvel essai
+old-servers-remedy-retrying = Le transfert réessaie de lui-même. Vérifiez que l’ancien serveur fonctionne.
+old-servers-reason-cancelled = Annulé
+old-servers-remedy-cancelled = Transférez-le de nouveau.
+old-servers-reason-skipped = Créé plus tard
+old-servers-remedy-skipped = Transférez-le, ou marquez-le comme transféré si l’ancien serveur ne l’a jamais eu.
+old-servers-reason-no-password = Pas de mot de passe
+old-servers-remedy-no-password = Indiquez un utilisateur maître pour l’ancien serveur, ou attendez que l’utilisateur se connecte.
+old-servers-reason-unconfirmed-login = Identifiant non confirmé
+old-servers-remedy-unconfirmed-login = Attendez que l’utilisateur se connecte, ou transférez le compte avec un fichier CSV qui donne son identifiant.
+old-servers-reason-importing = Importation en cours
+old-servers-remedy-importing = Attendez la fin de l’importation de son courrier, ou annulez-la.
+old-servers-reason-no-mailbox = Pas de boîte
+old-servers-remedy-no-mailbox = Activez sa boîte, ou marquez-le comme transféré.
+old-servers-reason-collection-failed = Courrier tardif non relevé
+old-servers-remedy-collection-failed = Conservez son ancienne boîte et son mot de passe jusqu’à la mise en service du domaine.
+old-servers-reason-awaits-password = Mot de passe inconnu
+old-servers-remedy-awaits-password = Attendez que l’utilisateur se connecte, ou définissez un mot de passe ici.

@@ -1,4 +1,4 @@
-import { administers, type Screen } from '@/app';
+import { administers, isOperator, type Screen } from '@/app';
 import { ArrowRightLeft } from 'lucide-react';
 
 export default [
@@ -8,5 +8,19 @@ export default [
     load: () => import('./Migration'),
     allow: administers,
     nav: { icon: ArrowRightLeft, group: 'people', order: 114, entry: 'migration-title' },
+  },
+  {
+    path: '/operator/old-servers',
+    title: 'old-servers-title',
+    load: () => import('./Servers'),
+    allow: isOperator,
+    nav: { icon: ArrowRightLeft, group: 'customers', order: 30 },
+  },
+  {
+    path: '/operator/old-servers/$server',
+    title: 'old-servers-title',
+    crumb: ({ server }) => server ?? '',
+    load: () => import('./Server'),
+    allow: isOperator,
   },
 ] satisfies Screen[];

@@ -387,6 +387,73 @@ phrase-copy-pop3 = no message here has the POP3 unique ID { $name }
 phrase-copy-changing = the folder has changed while it was read
 phrase-copy-in = { $name }: { $part }
 
+## The findings of the check before a move, each with its remedy
+
+phrase-move-unreachable = A service of the old server does not work.
+phrase-move-unreachable-remedy = Check its host, port and security, and let all nodes through the firewall of the old server.
+phrase-move-own-name = The host name of the old server is one that leads here after the takeover.
+phrase-move-own-name-remedy = Give the old server a host name of its own, with a valid certificate.
+phrase-move-silent-node = A node has not tested the old server.
+phrase-move-silent-node-remedy = Start or upgrade the node, and check again.
+phrase-move-unknown-recipients = The old server accepts mail for an address that does not exist.
+phrase-move-unknown-recipients-remedy = Let it refuse unknown recipients at RCPT, unless the domain has a catch-all there. In Exim, add “domains = ! +local_domains” to the statement that accepts relay_from_hosts.
+phrase-move-old-certificate = TLS with the old server fails.
+phrase-move-old-certificate-remedy = Name the old server by a host name that its certificate has, add its private authority to egress.ca, or correct the security of the service.
+phrase-move-certificate = This server has no certificate for a host name that clients use.
+phrase-move-certificate-remedy = Import the certificate of the old server with “estafette certificate import”, or request one once the name leads here.
+phrase-move-imap-trust = Dovecot does not trust a node, so one user’s wrong passwords would delay the logins of all.
+phrase-move-imap-trust-remedy = Add the addresses of all nodes to login_trusted_networks on the old server.
+phrase-move-smtp-trust = The old server does not trust the mail from a node, which would fail its SPF checks.
+phrase-move-smtp-trust-remedy = Add the addresses of all nodes to mynetworks in Postfix, or to relay_from_hosts in Exim.
+phrase-move-submission-trust = Postfix does not let a node pass on the addresses of clients.
+phrase-move-submission-trust-remedy = Add the addresses of all nodes to smtpd_authorized_xclient_hosts and smtpd_client_event_limit_exceptions.
+phrase-move-trust-unknown = A service of the old server does not show that it trusts a node.
+phrase-move-trust-unknown-remedy = Exempt all nodes from its limits for one address, from its SPF checks and from fail2ban.
+phrase-move-spf = SPF does not authorize this server, so the mail of moved users would fail it.
+phrase-move-spf-remedy = Add this server to the SPF record, and keep the old server in it. “estafette domain dns DOMAIN” prints the records.
+phrase-move-dkim = The DKIM key of this server is not published, so the mail of moved users cannot be verified.
+phrase-move-dkim-remedy = Publish the record, and keep that of the old server. “estafette domain dns DOMAIN” prints the records.
+phrase-move-mx = The MX records do not work.
+phrase-move-mx-remedy = Point them to the old server, or to this one once the domain is migrating.
+phrase-move-dns-advice = Other DNS records need attention.
+phrase-move-dns-advice-remedy = Correct them before the domain goes live. “estafette domain dns DOMAIN --check” has the details.
+phrase-move-old-name = A host name of a migrating domain still leads to the old server, whose clients would go on seeing the old mailbox.
+phrase-move-old-name-remedy = Point the name to this server, and wait until the old record has expired.
+phrase-move-customary-name = A host name that clients may use leads to the old server.
+phrase-move-customary-name-remedy = If they use it, install its certificate here, and point it to this server before the move.
+phrase-move-login = The old server rejects the login to a mailbox.
+phrase-move-login-remedy = Check the password and the old login name. Use “estafette migration mark” for an account that the old server does not have.
+phrase-move-unreadable = A mailbox on the old server cannot be read.
+phrase-move-unreadable-remedy = Look for the cause in the log of the old server, and check again.
+phrase-move-unconfirmed-login = The old login name of an account is not confirmed, so the master user does not open its mailbox.
+phrase-move-unconfirmed-login-remedy = Wait for a login of the user, or give the name with “estafette migration start --login”.
+phrase-move-no-password = No password is known for an account, so it cannot move yet.
+phrase-move-no-password-remedy = Name a master user, or wait for a login of the user.
+phrase-move-same-mailbox = Several accounts open the same old mailbox, and each would get its mail.
+phrase-move-same-mailbox-remedy = Correct their old login names with “estafette account login-name”, or replace all accounts but one by aliases.
+phrase-move-similar-mailbox = Several old mailboxes begin with the same messages, and may be one mailbox.
+phrase-move-similar-mailbox-remedy = Check that the old server distinguishes their login names.
+phrase-move-pop3-login = POP3 rejects a login that IMAP accepts, so POP3 clients may download their mail again.
+phrase-move-pop3-login-remedy = Let the master user log in to POP3 with AUTH PLAIN, or say that the old server has no POP3 service.
+phrase-move-dav = The calendars and contacts of an account cannot be read.
+phrase-move-dav-remedy = Correct the DAV URL, let the master user read every account there, or remove the URL.
+phrase-move-unchecked = The check has stopped early, because logins kept failing, the old server was changed, or its time was up.
+phrase-move-unchecked-remedy = Remove the other findings, beginning with the password of the master user, and check again. Check a large domain with “estafette old-server check”.
+phrase-move-quota = An old mailbox is larger than the quota of its account.
+phrase-move-quota-remedy = Raise the quota, or leave out folders such as Trash.
+phrase-move-message-limit = An old mailbox has more messages than its account may have.
+phrase-move-message-limit-remedy = Raise the limit on messages, or leave out folders such as Trash.
+phrase-move-plan = The plan of a customer has no room for its old mailboxes.
+phrase-move-plan-remedy = Give the customer a larger plan, or extra storage.
+phrase-move-disk = The disk of a node has no room for the mail.
+phrase-move-disk-remedy = Enlarge the disk, add nodes, or move fewer domains.
+phrase-move-size-unknown = The old server has not told the size of a mailbox in time.
+phrase-move-size-unknown-remedy = Check again, or compare the size with the quota yourself.
+phrase-move-from-node = { $part }, from { $name }
+phrase-move-needs = needs { $needed }, and has room for { $room }
+phrase-move-shares = the same as { $name }
+phrase-move-as-login = as { $name }: { $detail }
+
 ## A phrase, followed by the link or the file that it concerns
 
 phrase-named = { $part }: { $name }

@@ -384,6 +384,73 @@ phrase-copy-pop3 = aucun message n’a ici l’identifiant POP3 { $name }
 phrase-copy-changing = le dossier a changé pendant sa lecture
 phrase-copy-in = { $name } : { $part }
 
+## The findings of the check before a move, each with its remedy
+
+phrase-move-unreachable = Un service de l’ancien serveur ne fonctionne pas.
+phrase-move-unreachable-remedy = Vérifiez son hôte, son port et sa sécurité, et ouvrez le pare-feu de l’ancien serveur à tous les nœuds.
+phrase-move-own-name = Le nom d’hôte de l’ancien serveur mènera ici après la reprise.
+phrase-move-own-name-remedy = Donnez à l’ancien serveur un nom d’hôte qui lui soit propre, avec un certificat valide.
+phrase-move-silent-node = Un nœud n’a pas testé l’ancien serveur.
+phrase-move-silent-node-remedy = Démarrez ce nœud ou mettez-le à jour, puis vérifiez à nouveau.
+phrase-move-unknown-recipients = L’ancien serveur accepte le courrier d’une adresse qui n’existe pas.
+phrase-move-unknown-recipients-remedy = Faites-lui refuser les destinataires inconnus dès RCPT, sauf si le domaine y a une adresse fourre-tout. Dans Exim, ajoutez « domains = ! +local_domains » à la règle qui accepte relay_from_hosts.
+phrase-move-old-certificate = La connexion TLS à l’ancien serveur échoue.
+phrase-move-old-certificate-remedy = Désignez l’ancien serveur par un nom que porte son certificat, ajoutez son autorité privée à egress.ca, ou corrigez la sécurité du service.
+phrase-move-certificate = Ce serveur n’a pas de certificat pour un nom d’hôte qu’utilisent les clients.
+phrase-move-certificate-remedy = Importez le certificat de l’ancien serveur avec « estafette certificate import », ou demandez-en un dès que le nom mène ici.
+phrase-move-imap-trust = Dovecot ne fait pas confiance à un nœud : les mots de passe erronés d’un utilisateur retarderaient les connexions de tous.
+phrase-move-imap-trust-remedy = Ajoutez les adresses de tous les nœuds à login_trusted_networks sur l’ancien serveur.
+phrase-move-smtp-trust = L’ancien serveur ne fait pas confiance au courrier d’un nœud, qui échouerait à ses contrôles SPF.
+phrase-move-smtp-trust-remedy = Ajoutez les adresses de tous les nœuds à mynetworks dans Postfix, ou à relay_from_hosts dans Exim.
+phrase-move-submission-trust = Postfix ne permet pas à un nœud de transmettre les adresses des clients.
+phrase-move-submission-trust-remedy = Ajoutez les adresses de tous les nœuds à smtpd_authorized_xclient_hosts et à smtpd_client_event_limit_exceptions.
+phrase-move-trust-unknown = Un service de l’ancien serveur n’indique pas qu’il fait confiance à un nœud.
+phrase-move-trust-unknown-remedy = Exemptez tous les nœuds de ses limites par adresse, de ses contrôles SPF et de fail2ban.
+phrase-move-spf = SPF n’autorise pas ce serveur : le courrier des utilisateurs transférés y échouerait.
+phrase-move-spf-remedy = Ajoutez ce serveur à l’enregistrement SPF, sans en retirer l’ancien. « estafette domain dns DOMAINE » affiche les enregistrements.
+phrase-move-dkim = La clé DKIM de ce serveur n’est pas publiée : le courrier des utilisateurs transférés serait invérifiable.
+phrase-move-dkim-remedy = Publiez l’enregistrement, sans retirer celui de l’ancien serveur. « estafette domain dns DOMAINE » affiche les enregistrements.
+phrase-move-mx = Les enregistrements MX ne fonctionnent pas.
+phrase-move-mx-remedy = Faites-les pointer vers l’ancien serveur, ou vers celui-ci dès que le domaine est en migration.
+phrase-move-dns-advice = D’autres enregistrements DNS demandent votre attention.
+phrase-move-dns-advice-remedy = Corrigez-les avant la mise en service du domaine. « estafette domain dns DOMAINE --check » donne les détails.
+phrase-move-old-name = Un nom d’hôte d’un domaine en migration mène encore à l’ancien serveur, dont les clients continueraient de voir l’ancienne boîte.
+phrase-move-old-name-remedy = Faites pointer ce nom vers ce serveur, et attendez l’expiration de l’ancien enregistrement.
+phrase-move-customary-name = Un nom d’hôte que les clients utilisent peut-être mène à l’ancien serveur.
+phrase-move-customary-name-remedy = S’ils l’utilisent, installez son certificat ici, et faites-le pointer vers ce serveur avant le transfert.
+phrase-move-login = L’ancien serveur refuse la connexion à une boîte.
+phrase-move-login-remedy = Vérifiez le mot de passe et l’ancien identifiant. Utilisez « estafette migration mark » pour un compte que l’ancien serveur n’a pas.
+phrase-move-unreadable = Une boîte de l’ancien serveur est illisible.
+phrase-move-unreadable-remedy = Cherchez la cause dans le journal de l’ancien serveur, puis vérifiez à nouveau.
+phrase-move-unconfirmed-login = L’ancien identifiant d’un compte n’est pas confirmé : l’utilisateur maître n’ouvre donc pas sa boîte.
+phrase-move-unconfirmed-login-remedy = Attendez une connexion de l’utilisateur, ou indiquez l’identifiant avec « estafette migration start --login ».
+phrase-move-no-password = Aucun mot de passe n’est connu pour un compte, qui ne peut donc pas encore être transféré.
+phrase-move-no-password-remedy = Désignez un utilisateur maître, ou attendez une connexion de l’utilisateur.
+phrase-move-same-mailbox = Plusieurs comptes ouvrent la même ancienne boîte, et chacun en recevrait le courrier.
+phrase-move-same-mailbox-remedy = Corrigez leurs anciens identifiants avec « estafette account login-name », ou remplacez tous ces comptes sauf un par des alias.
+phrase-move-similar-mailbox = Plusieurs anciennes boîtes commencent par les mêmes messages, et n’en sont peut-être qu’une.
+phrase-move-similar-mailbox-remedy = Vérifiez que l’ancien serveur distingue leurs identifiants.
+phrase-move-pop3-login = POP3 refuse une connexion qu’IMAP accepte : les clients POP3 risquent de télécharger à nouveau leur courrier.
+phrase-move-pop3-login-remedy = Permettez à l’utilisateur maître de se connecter en POP3 avec AUTH PLAIN, ou indiquez que l’ancien serveur n’a pas de service POP3.
+phrase-move-dav = Les agendas et les contacts d’un compte sont illisibles.
+phrase-move-dav-remedy = Corrigez l’URL DAV, permettez à l’utilisateur maître d’y lire tous les comptes, ou retirez l’URL.
+phrase-move-unchecked = La vérification s’est arrêtée plus tôt, car les connexions échouaient, l’ancien serveur a été modifié ou son délai était écoulé.
+phrase-move-unchecked-remedy = Corrigez les autres constats, à commencer par le mot de passe de l’utilisateur maître, puis vérifiez à nouveau. Vérifiez un grand domaine avec « estafette old-server check ».
+phrase-move-quota = Une ancienne boîte dépasse le quota de son compte.
+phrase-move-quota-remedy = Augmentez le quota, ou excluez des dossiers comme la corbeille.
+phrase-move-message-limit = Une ancienne boîte a plus de messages que son compte ne peut en avoir.
+phrase-move-message-limit-remedy = Augmentez la limite de messages, ou excluez des dossiers comme la corbeille.
+phrase-move-plan = L’offre d’un client n’a pas assez de place pour ses anciennes boîtes.
+phrase-move-plan-remedy = Donnez au client une offre plus grande, ou du stockage supplémentaire.
+phrase-move-disk = Le disque d’un nœud n’a pas assez de place pour le courrier.
+phrase-move-disk-remedy = Agrandissez le disque, ajoutez des nœuds, ou transférez moins de domaines.
+phrase-move-size-unknown = L’ancien serveur n’a pas indiqué à temps la taille d’une boîte.
+phrase-move-size-unknown-remedy = Vérifiez à nouveau, ou comparez vous-même la taille au quota.
+phrase-move-from-node = { $part }, depuis { $name }
+phrase-move-needs = a besoin de { $needed }, et dispose de { $room }
+phrase-move-shares = la même que { $name }
+phrase-move-as-login = en tant que { $name } : { $detail }
+
 ## A phrase, followed by the link or the file that it concerns
 
 phrase-named = { $part } : { $name }

@@ -1,6 +1,5 @@
 import { api, call, useGet, type Schemas } from '@/api';
-import { phrase } from '@/features/phrases/phrase';
-import { errorText, translateOr, useT } from '@/i18n';
+import { errorText, useT } from '@/i18n';
 import {
   Alert,
   Badge,
@@ -18,6 +17,7 @@ import {
 import { useQuery } from '@tanstack/react-query';
 import { RefreshCw } from 'lucide-react';
 import type { ReactNode } from 'react';
+import { dnsProblemText } from './dnsProblem';
 import { DnsPublication } from './DnsPublication';
 import { NUMBERS, rowsOf, type DnsRow } from './dnsRows';
 import './roles.css';
@@ -67,12 +67,9 @@ function Problems({ check }: { check?: Check | null }) {
           ))}
         </details>
       )}
-      {check.problems.map(({ status, code, values, detail, message, fix }, index) => (
-        <Alert key={index} tone={isUnused(check) ? 'info' : TONES[status]}>
-          {translateOr(`dns-problem-${code}`, `${message} ${fix}`, {
-            ...values,
-            detail: phrase(detail ?? ''),
-          })}
+      {check.problems.map((problem, index) => (
+        <Alert key={index} tone={isUnused(check) ? 'info' : TONES[problem.status]}>
+          {dnsProblemText(problem)}
         </Alert>
       ))}
     </>

@@ -1,116 +1,29 @@
-import { api, call, type Schemas } from '@/api';
+// The form for the settings of an old server, whether one domain has it or many share it.
+
+import type { Schemas } from '@/api';
 import { useAccess } from '@/app';
-import { inDomain } from '@/features/domains/shared';
 import { useT } from '@/i18n';
 import {
   Alert,
-  Badge,
-  Button,
-  Card,
   Checkbox,
-  confirm,
-  Details,
   Dialog,
   Form,
   Grid,
-  Muted,
   NumberField,
   PasswordField,
-  Row,
   Select,
   TextArea,
   TextField,
   useForm,
 } from '@/ui';
-import { useState } from 'react';
-import type { PartProps } from './shared';
+import { DEFAULT_LOGIN_FORMAT, SERVICES, type Server } from './shared';
 
-type Server = Schemas['OldServer'];
 type Security = Schemas['ImapSecurity'] | 'off';
-
-const SERVICES = ['imap', 'pop3', 'submission'] as const;
 type Service = (typeof SERVICES)[number];
+
 const PORTS = { imap: [993, 143], pop3: [995, 110], submission: [465, 587] };
 const SMTP_PORT = 25;
 const standardPort = (name: Service, security: Security) => PORTS[name][security === 'tls' ? 0 : 1];
-
-export function OldServer({ status: { domain, state, server }, mayChange }: PartProps) {
-  const t = useT();
-  const [editing, setEditing] = useState(false);
-  const [tested, setTested] = useState<{ of: string; items: Schemas['OldServerCheck'][] }>();
-  const settings = JSON.stringify(server);
-  const test = async () => {
-    setTested(undefined);
-    const { items } = await call(
-      api.POST('/domains/{domain}/migration/test', { ...inDomain(domain), body: {} }),
-    );
-    setTested({ of: settings, items });
-  };
-  const remove = async () =>
-    (await confirm({
-      title: t('migration-server'),
-      body: t('migration-server-remove-help'),
-      action: t('remove'),
-      danger: true,
-    })) && call(api.DELETE('/domains/{domain}/migration/server', inDomain(domain)));
-  if (!mayChange)
-    return <Card title={t('migration-server')} description={t('migration-server-reserved')} />;
-  return (
-    <Card title={t('migration-server')}>
-      {server ? (
-        <Facts server={server} checks={tested?.of === settings ? tested.items : []} />
-      ) : state === 'migrating' ? (
-        <Alert tone="warning">{t('migration-server-missing')}</Alert>
-      ) : (
-        <Muted>{t('migration-server-none')}</Muted>
-      )}
-      <Row>
-        <Button onPress={() => setEditing(true)}>
-          {t(server ? 'edit' : 'migration-server-set')}
-        </Button>
-        {server && <Button onPress={test}>{t('mail-import-test')}</Button>}
-        {server && state !== 'migrating' && <Button onPress={remove}>{t('remove')}</Button>}
-      </Row>
-      {editing && <Editor domain={domain} server={server} onClose={() => setEditing(false)} />}
-    </Card>
-  );
-}
-
-function Facts({ server, checks }: { server: Server; checks: Schemas['OldServerCheck'][] }) {
-  const t = useT();
-  const { exclude = [], map = [] } = server.folders;
-  const line = (name: string, text: string) => {
-    const check = checks.find(({ service }) => service === name);
-    return [
-      t(`migration-service-${name}`),
-      <div key={name}>
-        {text} {check && !check.error && <Badge tone="success">{t('migration-works')}</Badge>}
-        {check?.error && <Alert tone="danger">{check.error}</Alert>}
-      </div>,
-    ];
-  };
-  const describe = (one?: Schemas['OldService'] | null) =>
-    one
-      ? `${one.port}, ${t(one.security === 'none' ? 'migration-plain' : `mail-import-security-${one.security}`)}`
-      : t('migration-service-off');
-  return (
-    <Details
-      items={[
-        [t('migration-host'), server.host],
-        ...SERVICES.map((name) => line(name, describe(server[name]))),
-        line('smtp', `${server.smtp_host}, ${server.smtp_port}`),
-        [t('migration-service-dav'), server.dav_url ?? t('none')],
-        [t('mail-import-master'), server.master ?? t('none')],
-        exclude.length > 0 && [t('migration-exclude'), exclude.join(', ')],
-        map.length > 0 && [
-          t('migration-map'),
-          map.map(({ from, to }) => `${from} → ${to}`).join(', '),
-        ],
-        [t('migration-split'), t(server.split_delivery ? 'yes' : 'no')],
-      ]}
-    />
-  );
-}
 
 /** A standard port is left empty, so that it follows the encryption. */
 function valuesOf(server?: Server | null) {
@@ -121,6 +34,7 @@ function valuesOf(server?: Server | null) {
     return stored === standardPort(name, security(name)) ? null : stored;
   };
   return {
+    name: server?.name ?? '',
     host: server?.host ?? '',
     imap: security('imap'),
     imap_port: port('imap'),
@@ -133,6 +47,7 @@ function valuesOf(server?: Server | null) {
     dav_url: server?.dav_url ?? '',
     master: server?.master ?? '',
     password: '',
+    login_format: server?.login_format ?? '',
     exclude: server?.folders.exclude?.join('\n') ?? '',
     split_delivery: server?.split_delivery ?? false,
     forget_passwords: false,
@@ -159,6 +74,7 @@ function bodyOf(
     smtp_host: values.smtp_host || host,
     smtp_port: values.smtp_port ?? SMTP_PORT,
     dav_url: values.dav_url.trim() || null,
+    login_format: values.login_format.trim() || null,
     ...(keepsMaster ? {} : master ? { master, password } : { master: null }),
     folders: {
       ...server?.folders,
@@ -169,15 +85,17 @@ function bodyOf(
   };
 }
 
-function Editor({
-  domain,
-  server,
-  onClose,
-}: {
-  domain: string;
+interface EditorProps {
   server?: Server | null;
+  /** Whether the server has a name of its own, and any number of domains. */
+  isShared?: boolean;
+  save: (body: Schemas['OldServerUpdate']) => Promise<unknown>;
+  /** Runs after `save`, with the name that was entered. */
+  onSaved?: (name: string) => unknown;
   onClose: () => void;
-}) {
+}
+
+export function ServerEditor({ server, isShared, save, onSaved, onClose }: EditorProps) {
   const [t, { operator }] = [useT(), useAccess()];
   const form = useForm({
     initial: valuesOf(server),
@@ -186,14 +104,15 @@ function Editor({
       'old-passwords-stored': 'forget_passwords',
       folders: 'exclude',
     },
-    submit: (values) =>
-      call(
-        api.PATCH('/domains/{domain}/migration/server', {
-          ...inDomain(domain),
-          body: bodyOf(values, server),
-        }),
-      ),
-    onDone: onClose,
+    submit: async (values) => {
+      const name = values.name.trim();
+      await save({ ...bodyOf(values, server), ...(isShared && { name }) });
+      return name;
+    },
+    onDone: (name) => {
+      onClose();
+      return onSaved?.(name);
+    },
   });
   const { values } = form;
   const options = (name: Service) =>
@@ -219,13 +138,23 @@ function Editor({
         {operator && server && !server.by_operator && (
           <Alert tone="warning">{t('migration-server-takeover')}</Alert>
         )}
+        {isShared && (
+          <TextField
+            {...form.field('name')}
+            label={t('name')}
+            help={t('old-servers-name-help')}
+            mono
+            required
+            autoFocus
+          />
+        )}
         <TextField
           {...form.field('host')}
           label={t('migration-host')}
           help={t('migration-host-help')}
           mono
           required
-          autoFocus
+          autoFocus={!isShared}
         />
         {SERVICES.map((name) => (
           <Grid key={name}>
@@ -268,6 +197,13 @@ function Editor({
             required={values.master !== server?.master}
           />
         )}
+        <TextField
+          {...form.field('login_format')}
+          label={t('migration-login-format')}
+          help={t('migration-login-format-help')}
+          placeholder={DEFAULT_LOGIN_FORMAT}
+          mono
+        />
         <TextArea
           {...form.field('exclude')}
           label={t('migration-exclude')}
