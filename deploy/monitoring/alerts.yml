@@ -147,6 +147,15 @@ groups:
           summary: 'More than 1,000 messages are queued.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettequeuelarge'
 
+      - alert: EstafetteJournalDelayed
+        expr: max by (job) (estafette_health_check{check="journals", status="failed"}) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Journal reports wait for their archive.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettejournaldelayed'
+
       - alert: EstafetteAccountHeld
         expr: max by (job) (estafette_held_accounts{origin="detection"}) > 0
         for: 1m

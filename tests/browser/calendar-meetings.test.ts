@@ -195,3 +195,32 @@ test('guests are chosen with the keys of the composer, and keep their names', as
   expect(text).toMatch(attendee('last@example.net', 'NEEDS-ACTION'));
   expect(text).not.toContain('wrong@');
 });
+
+test('a room is chosen from a list, and its answer is shown', async () => {
+  const room = { address: `blue@${site.domain}`, real_name: 'Blue room', kind: 'room' };
+  await site.api('POST', '/accounts', room);
+  const [ann, bo] = [await colleague(), await colleague()];
+  const book = async ({ page }: Person, title: string) => {
+    await press(page, 'New event');
+    await field(page, 'Title').fill(title);
+    await field(page, 'Room').selectOption('Blue room');
+    expect(await field(page, 'Place').inputValue()).toBe('Blue room');
+  };
+  await book(ann, 'First');
+  await press(ann.page, 'Save');
+  await ann.page.getByText('Blue room is booked.').waitFor();
+  expect(await ann.stored()).toMatch(attendee(room.address, 'CUTYPE=ROOM'));
+
+  await book(bo, 'Second');
+  await bo.page
+    .getByRole('listitem')
+    .filter({ hasText: room.address })
+    .getByText('Conflict')
+    .waitFor();
+  await inspect(bo.page, 'calendar-room');
+  await press(bo.page, 'Save');
+  await bo.page.getByText('Blue room has declined.').waitFor();
+  await shown(bo.page, 'Second').click();
+  await bo.page.getByText('room · declined').waitFor();
+  await screenshot(bo.page, 'calendar-room-declined');
+});

@@ -33,3 +33,26 @@ test('an administrator contests a name, and gets it with a waiver', async () => 
     domain: { customer: 'acme.test', state: 'preparing', proof: { method: 'operator' } },
   });
 });
+
+test('a row of the domain list has the figures of the domain itself, and its customer', async () => {
+  await site.api('POST', '/domains', { name: 'full.test', plan: 'large', waive_proof: true });
+  await site.api('POST', '/domains', { name: 'empty.test', customer: 'full.test' });
+  const ann = await site.createAccount('ann@full.test');
+  await site.api('POST', '/aliases', { address: 'sales@full.test', destinations: [ann.address] });
+  await site.send({ to: ann.address, text: 'Bread and butter.\n'.repeat(1000) });
+  const page = await site.signIn('operator', '/domains');
+  const cells = async (name: string) => {
+    const row = page.getByRole('row').filter({ has: page.getByRole('link', { name }) });
+    await row.waitFor();
+    const [, , customer, , ...figures] = await row.getByRole('cell').allInnerTexts();
+    return [customer, ...figures.slice(0, 3)];
+  };
+  expect(await cells('empty.test')).toEqual(['full.test', '0', '0', expect.stringMatching(/^0\s/)]);
+  expect(await cells('full.test')).toEqual([
+    'full.test',
+    '2',
+    '1',
+    expect.stringMatching(/^[1-9]/),
+  ]);
+  await screenshot(page, 'domains-own-figures');
+});

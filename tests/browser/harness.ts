@@ -16,7 +16,7 @@ export type { Page };
 export type Role = 'operator' | 'administrator' | 'owner';
 
 export interface View {
-  language?: 'en' | 'fr';
+  language?: string;
   dark?: boolean;
   /** 360 pixels wide. */
   phone?: boolean;
@@ -126,7 +126,7 @@ export class Site {
     const context = await this.browser.newContext({
       baseURL: this.url,
       ignoreHTTPSErrors: true,
-      locale: view.language === 'fr' ? 'fr-FR' : 'en-GB',
+      locale: { en: 'en-GB', fr: 'fr-FR' }[view.language ?? 'en'] ?? view.language,
       timezoneId: 'Europe/Paris',
       viewport: viewportOf(view),
       // Firefox has neither these emulations nor these permissions.

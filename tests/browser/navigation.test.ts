@@ -255,7 +255,7 @@ test('a phone shows each account in two lines, and the filters behind a button',
   await button(page, `En savoir plus sur ${marie.address}`).click();
   await username.waitFor();
 
-  const filter = page.locator('.filter select');
+  const filter = page.locator('.filter select').first();
   expect(await filter.isVisible()).toBe(false);
   await button(page, 'Filtres').click();
   await page.locator('th.sortable button').first().waitFor();

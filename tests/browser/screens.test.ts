@@ -35,9 +35,10 @@ const VIEWS: View[][] = ALL_VIEWS
   : [[{ language: 'en' }], [{ language: 'fr', dark: true, phone: true }]];
 
 const site = useSite();
-beforeAll(() => {
+beforeAll(async () => {
   const samples = fileURLToPath(new URL('../../deploy/lib/demo', import.meta.url));
   execFileSync(samples, [site.node.data, join(site.node.folder, 'ready.json')]);
+  await site.api('PUT', '/accounts/archive@atelier.test/legal-hold', { reason: 'Case 14' });
 });
 
 /** The roles whose accounts the tour creates, each with its path in the API. */

@@ -150,6 +150,7 @@ const EDGES: &[(&str, &str)] = &[
         mailstore metrics model node outbound queue raft settings spam-filter storage tickets types \
         watchdog",
     ),
+    ("retention", "api-types directory mailbox mailstore node raft spam-filter storage types"),
     ("dns-publisher", "api-types directory dns-update domain-setup health node outbound record types"),
     ("monitoring", "api-types health metrics node queue raft record spam-filter storage"),
     (
@@ -157,7 +158,7 @@ const EDGES: &[(&str, &str)] = &[
         "acme api-types auth backup cold-tier controller dav-server delivery directory directory-index \
         dmarc-tlsrpt dns-publisher dns-update domain-setup egress erasure fold health http-proxy \
         import-export jmap-server listings mailbox mailfile mailstore message-log metrics mime model \
-        monitoring node outbound proxy queue raft reactor record sending-limits settings sieve smtp \
+        monitoring node outbound proxy queue raft reactor record retention sending-limits settings sieve smtp \
         spam-checks spam-filter storage tickets types watchdog web webhooks",
     ),
     ("inventory", "mailfile types"),
@@ -168,8 +169,8 @@ const EDGES: &[(&str, &str)] = &[
         "acme api api-types auth backup cli cold-tier controller dav-server delivery directory dmarc-tlsrpt \
         dns-publisher dns-update domain-setup egress erasure extraction health imap-pop3 import-export \
         jmap-server listings mailbox mailstore mesh message-log metrics monitoring node outbound queue raft \
-        reactor search-index sending-limits settings smtp-server spam-checks spam-filter storage types \
-        watchdog webhooks",
+        reactor retention search-index sending-limits settings smtp-server spam-checks spam-filter storage \
+        types watchdog webhooks",
     ),
 ];
 

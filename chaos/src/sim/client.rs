@@ -482,6 +482,7 @@ impl Client {
             generated: false,
             about: None,
             charged_to: None,
+            journal: None,
             clearance: cleared.clearance,
         };
         let there = Queued { there: ClientOutcome::Maybe, gone: ClientOutcome::No };

@@ -40,6 +40,7 @@ pub(crate) fn start(services: &Arc<Services>, config: &Config, jobs: &mut Jobs) 
     let logins = Arc::clone(auth);
     services.notifier.start(Arc::new(move || logins.announces_changes()), jobs);
     services.eraser().start(jobs);
+    estafette_retention::RetentionService::new(mail, spam_filter).start(jobs);
     services.backups.start(jobs);
     services.cold_tier.start(jobs);
     services.extractor.start(jobs);

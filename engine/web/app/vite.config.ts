@@ -2,12 +2,13 @@ import react from '@vitejs/plugin-react';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vite';
 import { groups } from './scripts/chunks.ts';
+import { languages } from './scripts/languages.ts';
 import { readOperations } from './scripts/operations.ts';
 
 const src = fileURLToPath(new URL('src', import.meta.url));
 
 export default defineConfig({
-  plugins: [react()],
+  plugins: [react(), languages(src)],
   define: { API_OPERATIONS: JSON.stringify(readOperations()) },
   resolve: { alias: { '@': src } },
   build: {

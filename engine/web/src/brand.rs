@@ -3,6 +3,7 @@
 //! Invariant: no text of a brand reaches a page unescaped. Customers choose these texts.
 
 use crate::palette::Color;
+use crate::texts::LanguageChoice;
 use serde_json::{Value, json};
 
 /// The path below which logos and the style sheets of colours are served.
@@ -21,6 +22,8 @@ pub struct Look {
     pub color: Option<Color>,
     /// The URL of a help page.
     pub help_url: Option<String>,
+    /// The languages that the pages offer.
+    pub languages: Vec<LanguageChoice>,
 }
 
 /// Escapes a text for an element or a quoted attribute.
@@ -29,7 +32,8 @@ fn escape(text: &str) -> String {
 }
 
 impl Look {
-    /// Rewrites the start page. `app/src/branding.ts` reads the element `application-name`.
+    /// Rewrites the start page. `app/src/branding.ts` reads the element `application-name`, and
+    /// `app/src/i18n/languages.ts` reads `languages`.
     pub(crate) fn start_page(&self, html: &str) -> String {
         let name = escape(self.name.as_deref().unwrap_or(DEFAULT_NAME));
         let [logo, help] =
@@ -40,6 +44,10 @@ impl Look {
                 r#"<meta name="application-name" content="{name}" data-logo="{logo}" data-help="{help}" />"#
             ),
         ];
+        let languages =
+            self.languages.iter().map(|it| json!({"tag": it.tag, "name": it.name, "version": it.version}));
+        let languages = escape(&Value::from_iter(languages).to_string());
+        head.push(format!(r#"<meta name="languages" content="{languages}" />"#));
         if let Some(color) = self.color {
             head.push(format!(r#"<link rel="stylesheet" href="{BRANDING_PATH}{}.css" />"#, color.digits()));
         }
@@ -78,6 +86,7 @@ mod tests {
             logo_path: Some("/branding/0-ab".into()),
             color: Color::parse("#0a7d55"),
             help_url: Some("https://help.example/?a=\"b".into()),
+            languages: Vec::new(),
         };
         let page = look.start_page(PAGE);
         assert!(page.contains("<title>A &amp; &quot;B&quot; &lt;i&gt;</title>"), "{page}");

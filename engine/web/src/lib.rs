@@ -15,9 +15,11 @@
 
 mod brand;
 mod palette;
+mod texts;
 
 pub use brand::{BRANDING_PATH, Look};
 pub use palette::{Color, Palette};
+pub use texts::{ImportedTexts, LanguageChoice, TextSet};
 
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header};

@@ -243,7 +243,7 @@ impl Calendar {
     }
 }
 
-fn instances<'a>(timeline: &Timeline<'a>, range: TimeRange) -> Result<Vec<Instance<'a>>, Error> {
+pub(crate) fn instances<'a>(timeline: &Timeline<'a>, range: TimeRange) -> Result<Vec<Instance<'a>>, Error> {
     let mut found = Vec::new();
     let flow = timeline.each(range, &mut |one| {
         found.push(one);

@@ -60,8 +60,8 @@ pub fn accepted_version(accept: &str) -> Option<&'static str> {
     (three > four).then_some("3.0").or((four > three).then_some("4.0"))
 }
 
-/// Writes the vCard 3.0 of a name and a mail address.
-pub fn of_address(uid: &str, name: &str, address: &str) -> String {
+/// Writes the vCard 3.0 of a name and a mail address. That of a room has the kind `location`.
+pub fn of_address(uid: &str, name: &str, address: &str, is_room: bool) -> String {
     let name = escape(if name.is_empty() { address } else { name });
     let lines = [
         ("VERSION", "3.0".to_owned()),
@@ -70,5 +70,7 @@ pub fn of_address(uid: &str, name: &str, address: &str) -> String {
         ("FN", name),
         ("EMAIL", escape(address)),
     ];
-    Component::new("VCARD", lines.map(|(name, value)| Property::new(name, value)).into()).to_string()
+    let kind = is_room.then(|| Property::new(convert::KIND, "location"));
+    let properties = lines.into_iter().map(|(name, value)| Property::new(name, value)).chain(kind);
+    Component::new("VCARD", properties.collect()).to_string()
 }

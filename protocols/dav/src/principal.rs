@@ -7,10 +7,11 @@ use crate::xml::{CALDAV, CALENDAR_SERVER, DAV, Element};
 /// The most texts that one search looks for.
 const TERMS_MAX: usize = 16;
 /// The properties that can be searched, with their descriptions.
-const SEARCHABLE: [(&str, &str, &str); 3] = [
+const SEARCHABLE: [(&str, &str, &str); 4] = [
     (DAV, "displayname", "Name"),
     (CALDAV, "calendar-user-address-set", "Calendar user address"),
     (CALENDAR_SERVER, "email-address-set", "Mail address"),
+    (CALDAV, "calendar-user-type", "Calendar user type"),
 ];
 
 #[derive(Clone, Debug)]
@@ -18,16 +19,17 @@ struct Term {
     text: String,
     in_name: bool,
     in_address: bool,
+    in_type: bool,
     compare: fn(&str, &str) -> bool,
 }
 
-/// A search among names and addresses, which ignores case and accents.
+/// A search among names, addresses and calendar user types, which ignores case and accents.
 #[derive(Clone, Debug)]
 pub struct PrincipalSearch {
     terms: Vec<Term>,
     needs_all: bool,
-    /// Whether it asks for people, as opposed to rooms or equipment.
-    is_for_people: bool,
+    /// The only calendar user type that Apple's attributes `context` and `type` admit.
+    only_type: Option<String>,
 }
 
 fn fold(text: &str) -> String {
@@ -51,6 +53,7 @@ fn term(search: &Element) -> Option<Term> {
         text: fold(&wanted.text).trim_start_matches("mailto:").to_owned(),
         in_name,
         in_address,
+        in_type: names(&["calendar-user-type"]),
         compare,
     })
 }
@@ -61,6 +64,7 @@ impl PrincipalSearch {
             text: fold(&token.text),
             in_name: true,
             in_address: true,
+            in_type: false,
             compare: |value, text| value.contains(text),
         };
         let terms = root.all(DAV, "property-search").filter_map(term);
@@ -69,22 +73,29 @@ impl PrincipalSearch {
             return Err(Error::http(400, format!("a search has at most {TERMS_MAX} texts")));
         }
         let needs_all = terms.is_empty() || root.attribute("test") != Some("anyof");
-        let is_for_people = !matches!(root.attribute("context"), Some("location" | "resource"));
-        Ok(PrincipalSearch { terms, needs_all, is_for_people })
+        let only_type = match root.attribute("context") {
+            Some("location") => Some("ROOM"),
+            Some("resource") => Some("RESOURCE"),
+            _ => root.attribute("type"),
+        };
+        Ok(PrincipalSearch { terms, needs_all, only_type: only_type.map(fold) })
     }
 
-    /// Whether the principal with this name and these mail addresses matches.
-    pub fn matches(&self, name: &str, addresses: &[String]) -> bool {
+    /// Whether the principal with this name, these mail addresses and this `calendar-user-type` matches.
+    pub fn matches(&self, name: &str, addresses: &[String], user_type: &str) -> bool {
+        let user_type = fold(user_type);
         let name = fold(name);
         let addresses = addresses.iter().map(|address| fold(address)).collect::<Vec<_>>();
         let is_found = |term: &Term| {
             let values = term.in_name.then_some(&name).into_iter();
             values
                 .chain(addresses.iter().filter(|_| term.in_address))
+                .chain(term.in_type.then_some(&user_type))
                 .any(|value| (term.compare)(value, &term.text))
         };
         let mut terms = self.terms.iter();
-        self.is_for_people && if self.needs_all { terms.all(is_found) } else { terms.any(is_found) }
+        self.only_type.as_ref().is_none_or(|only| *only == user_type)
+            && if self.needs_all { terms.all(is_found) } else { terms.any(is_found) }
     }
 
     /// The answer to `principal-search-property-set` (RFC 3744 §9.5).

@@ -114,6 +114,11 @@ impl Zone {
         })
     }
 
+    /// The zone of a name such as `Europe/Paris`.
+    pub fn with_name(name: &str) -> Option<Zone> {
+        Zone::named(name, None)
+    }
+
     pub(crate) fn named(name: &str, definition: Option<&Component>) -> Option<Zone> {
         let known = |name: &str| TimeZone::get(name).ok().map(|zone| Zone(Rules::Database(zone)));
         known(name).or_else(|| {

@@ -35,6 +35,19 @@ impl Script {
         found
     }
 
+    /// Whether any branch of the script redirects, notifies, adds a header field such as Reply-To, or
+    /// includes a script that might.
+    pub fn may_pass_mail_on(&self) -> bool {
+        let mut found = false;
+        visit(&self.steps, &mut |step| {
+            found |= matches!(
+                step,
+                Step::Redirect { .. } | Step::Notify(_) | Step::AddHeader { .. } | Step::Include(_)
+            );
+        });
+        found
+    }
+
     /// Whether any branch of the script has a `vacation` action.
     pub fn has_vacation(&self) -> bool {
         let mut found = false;

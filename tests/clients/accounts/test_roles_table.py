@@ -10,16 +10,16 @@ import re
 import pytest
 
 from nodes import Node
-from roles_table import NOT_FOR_SUPPORT, PHRASE, SUPPORT, TABLE
+from roles_table import MEMBER, NOT_FOR_SUPPORT, PHRASE, SUPPORT, TABLE
 from tenants import Tenant, call, console
 
 pytestmark = pytest.mark.tier("default", "any_driver", "slow")
 
-RIGHTS = ("accounts", "aliases", "filter", "quarantine", "log", "tickets")
+RIGHTS = ("accounts", "aliases", "filter", "quarantine", "log", "tickets", "journal", "legal-hold")
 UNPREFIXED = ("/health/", "/metrics", "/release/", "/unsubscribe/")
 PLACEHOLDER = re.compile(r"\{(=?[\w.@-]+)\}")
 CREDENTIALS = re.compile("password|passkey|take-back|credential|second-factor|recovery|invitation|welcome|token|link|sign-in-|shared-sign-in|former-staff")
-CONTENT = re.compile(r"/(mailboxes|shares|messages|files|storage|mail-history|dav-import|quarantine/\{)")
+CONTENT = re.compile(r"/(mailboxes|shares|messages|files|storage|mail-history|legal-hold|journal|retention/folders|dav-import|quarantine/\{)")
 MAIL = re.compile("/(mailboxes|shares|messages|files|storage|dav-import|mail-history/restore|rules/preview|rules/apply)")
 # An answer with one of these codes says nothing about the caller's rights.
 MALFORMED = {"invalid-json", "invalid-query", "invalid-path", "no-such-path", "method-not-allowed"}
@@ -110,6 +110,8 @@ class World:
         self.own, self.open, self.locked, self.phone = (
             Target(self.ours, account, visitor) for account in (self.owner, self.ours.bob, boss, phone)
         )
+        self.member = create(self.ours, "member")
+        self.team = Target(self.ours, self.ours.create("team", kind="team", members=[self.member["address"]]), visitor)
         self.foreign = Target(theirs, theirs.bob, visitor)
         body = {"name": "n", "protocols": ["http"], "current_password": PHRASE}
         _, made = call(server, phone, "POST", f"/accounts/{phone['username']}/app-passwords", body)
@@ -126,7 +128,7 @@ class World:
 
     @functools.cache  # noqa: B019 (the object lasts as long as the tests of this file)
     def delegate(self, *rights):
-        account = create(self.ours, "-".join(("with", *rights)))
+        account = create(self.ours, "-".join(("with", *(right[:5] for right in rights))))
         console(self.server, "PUT", f"/domains/{self.ours.name}/delegates/{account['username']}", {"rights": rights})
         return basic(account)
 
@@ -173,6 +175,10 @@ class World:
             yield "owner on a colleague", owner, self.open, False
             yield "app password on a colleague", self.app_password, self.open, False
             yield "delegate on a locked account", self.delegate(*RIGHTS), self.locked, False
+            is_for_member = request.split("?")[0] in MEMBER and by_owner
+            yield "member", basic(self.member), self.team, is_for_member
+            if is_for_member:
+                yield "owner on a team", owner, self.team, False
         if others:
             yield "delegate without the right", self.delegate(*others), self.open, False
         yield "app password", self.app_password, self.phone, on_phone or path in ("/me", "/me/access")
@@ -198,8 +204,8 @@ def test_the_table_lists_every_operation(server):
     assert {operation(*row[0].split()) for row in TABLE} == documented
 
 
-def test_the_requests_of_support_are_in_the_table():
-    assert SUPPORT <= {row[0].split("?")[0] for row in TABLE}
+def test_the_requests_of_support_and_members_are_in_the_table():
+    assert SUPPORT | MEMBER <= {row[0].split("?")[0] for row in TABLE}
 
 
 def test_every_role_gets_what_the_table_says(server):

@@ -5,6 +5,7 @@ import datetime
 import json
 import sys
 import zoneinfo
+from time import sleep
 
 # The pinned package tzdata is newer than the rules of the operating system.
 zoneinfo.reset_tzpath([])
@@ -108,6 +109,32 @@ def caldav_meeting(organizer, guests, outsider):
     seen["answered again"] = answers(copy(ann))
     event.delete()
     seen["cancelled"] = [str(take(bob).icalendar_instance["METHOD"]), str(copy(bob).icalendar_component["STATUS"]), busy()]
+    return seen
+
+
+def caldav_room(users, name):
+    """Finds a room, lets two users book it for the same hour, and reports what the library has seen."""
+    from caldav.elements import cdav
+
+    ann, bob = (principal_of(**login) for login in users)
+    (room,) = ann.client.search_principals(name)
+    start = datetime.datetime(2090, 3, 1, 10, tzinfo=zoneinfo.ZoneInfo("Europe/Paris"))
+    address = room.get_vcal_address()
+    def book(principal, uid):
+        principal.calendars()[0].save_with_invites(meeting_text(uid, start), [room])
+        for _ in range(300):
+            answer = answers(principal.calendars()[0].event_by_uid(uid))["room"]
+            if answer != "NEEDS-ACTION":
+                return answer
+            sleep(0.1)
+        return None
+
+    seen = {"type": room.get_property(cdav.CalendarUserType()), "cutype": address.params["CUTYPE"]}
+    seen |= {"first": book(ann, "first"), "second": book(bob, "second")}
+    times = bob.freebusy_request(start.replace(hour=0), start.replace(hour=23), [address])[address]
+    seen["busy"] = [times.icalendar_component["FREEBUSY"].params["FBTYPE"]]
+    ann.calendars()[0].event_by_uid("first").delete()
+    seen["after the cancellation"] = book(bob, "third")
     return seen
 
 

@@ -340,6 +340,17 @@ def test_the_members_of_a_group_answer_for_themselves(server, tenant, ann, bob):
     assert "CANCELLED" in copy(bob) and "CANCELLED" not in copy(Dav(server, zoe))
 
 
+def test_only_a_member_answers_for_a_team_mailbox(server, tenant, ann):
+    team, outsider = tenant.create("info", kind="team", members=[tenant.bob["address"]]), tenant.create("eve")
+    url = ann.calendar + "a.ics"
+    ann.put(url, event("a", "SUMMARY:Tea", *meeting(tenant.ann, team)))
+    for author in outsider, tenant.bob:
+        line = f'ATTENDEE;MEMBER="mailto:{team["address"]}";PARTSTAT=ACCEPTED:mailto:{author["address"]}'
+        mail_message(server, author, tenant.ann, "REPLY", *component("a", meeting(tenant.ann)[0], line))
+    mail.wait_for(lambda: tenant.bob["address"] in copy(ann), "the answer by mail")
+    assert "ACCEPTED" in party(ann, url, tenant.bob) and outsider["address"] not in copy(ann)
+
+
 def test_a_mailed_invitation_that_is_added_over_its_unseen_copy_is_an_answer(server, tenant, ann, bob):
     url, alarm = ann.calendar + "a.ics", "BEGIN:VALARM\r\nTRIGGER:-PT5M\r\nEND:VALARM\r\nEND:VEVENT"
     ann.put(url, event("a", "SUMMARY:Tea", *meeting(tenant.ann, tenant.bob))), bob.put(bob.calendar + "own.ics", event("own"))

@@ -11,6 +11,7 @@ import mail
 import test_relay
 from clock import Clock
 from conftest import needs
+from jmap import Jmap
 from mail import wait_for
 from nodes import Node, Server
 from tenants import Tenant
@@ -87,6 +88,23 @@ def header(server, person, subject, name):
         bodies = mail.bodies(client) + mail.bodies(client, "Junk")
     (body,) = (body.decode() for body in bodies if f"Subject: {subject}".encode() in body)
     return next((line.split(": ", 1)[1] for line in body.split("\r\n") if line.startswith(f"{name}:")), None)
+
+
+def test_the_move_of_a_member_decides_for_the_team_and_that_of_a_guest_does_not(server):
+    tenant = Tenant(server)
+    team = tenant.create("info", kind="team", members=[tenant.ann["address"]])
+    server.command("account", "acl", "set", team["address"], tenant.bob["address"], "lrswikxte")
+    await_directory(server)
+    inbox, junk = (f'"Other Users/{team["address"]}/{name}"' for name in ("INBOX", "Junk"))
+    for person, sender in [(tenant.bob, "guest@offers.test"), (tenant.ann, "imap@offers.test")]:
+        move(server, person, send(server, [team], sender, unique_text()), inbox, junk)
+    send(server, [team], "jmap@offers.test", unique_text())
+    client = Jmap(server, tenant.ann)
+    client.id = client.shared()[team["address"]]["id"]
+    (email,) = client("Email/query", filter={"inMailbox": client.mailbox("inbox")})["ids"]
+    assert client.update("Email", email, {"mailboxIds": {client.mailbox("junk"): True}}) is None
+    wait_for(lambda: decisions(server, team) == {"imap@offers.test": "junk", "jmap@offers.test": "junk"}, "the decisions")
+    assert decisions(server, tenant.ann) == {}
 
 
 def test_one_move_into_junk_decides_for_that_user_until_it_is_undone(server, account):

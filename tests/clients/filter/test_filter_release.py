@@ -144,7 +144,7 @@ def test_a_sender_releases_a_message(tmp_path, names, allows):  # noqa: F811
 
         status, page = fetch(url)
         assert status == 200 and b"an &#60;b&#62;offer&#60;/b&#62;" in page
-        assert "Objet" in text and "Libérez votre message".encode() in fetch(url + "?lang=fr")[1]
+        assert text.count(link) == 1 and "Libérez votre message".encode() in fetch(url + "?lang=fr")[1]
         assert fetch(url + "/captcha")[1].startswith(b"\x89PNG")
         assert fetch(url, "aaaaa")[0] == 422
         assert fetch(url[:-4] + "0000")[0] == 404

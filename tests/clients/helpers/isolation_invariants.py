@@ -4,7 +4,7 @@ import time
 from collections import Counter
 
 import mail
-from isolation_model import CUSTOMERS, DOMAINS, LIVE, REMOTE, RESOLD, Account
+from isolation_model import CUSTOMERS, DOMAINS, LIVE, REMOTE, RESOLD, Account, customer_of
 from isolation_site import RESELLER, SUPPORT
 
 DELIVERY = "mail reaches exactly the intended accounts"
@@ -60,6 +60,20 @@ def check_mail(model, dice, site):
         time.sleep(POLL_SECONDS)
     gone = Counter(copy.place for _, _, copy in model.waiting) - Counter(queued)
     expect(not gone, ENFORCEMENT, f"copies for {list(gone)} must wait, but the queue has {queued}")
+
+
+def check_journals(model, dice, site):
+    """Follows `check_mail`, which has drained the queue."""
+    reports = site.reports()
+    for subject, (needed, allowed) in model.journaled.items() if site.has_journals else []:
+        for domain, addresses in needed.items():
+            names = reports.get((domain, subject))
+            expect(names and addresses <= names, DELIVERY, f"the journal of {domain} has {names} for {subject}, not {addresses}")
+        for domain, customer in DOMAINS.items():
+            if (names := reports.get((domain, subject))) is not None:
+                expect(customer in allowed, SEPARATION, f"the journal of {domain} got {subject}")
+                foreign = {name for name in names - allowed[customer] if customer_of(name) != customer}
+                expect(not foreign, SEPARATION, f"the journal of {domain} names {foreign} for {subject}")
 
 
 def check_visibility(model, dice, site):
@@ -150,5 +164,5 @@ def check_claims(model, dice, site):
             expect(not site.allowed_senders(administrator, [address]), SEPARATION, f"{customer} may send as {address}")
 
 
-INVARIANTS = [check_postmaster, check_mail, check_visibility, check_provider_roles, check_grants, check_senders, check_issued,
-              check_claims]
+INVARIANTS = [check_postmaster, check_mail, check_journals, check_visibility, check_provider_roles, check_grants, check_senders,
+              check_issued, check_claims]

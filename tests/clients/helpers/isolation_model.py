@@ -129,6 +129,13 @@ class Copy(typing.NamedTuple):
         return self.to if isinstance(self.to, str) else self.to.key
 
 
+class Journaled(typing.NamedTuple):
+    """The addresses that the report of each domain must name, and the foreign ones that each customer's may name."""
+
+    needed: dict
+    allowed: dict
+
+
 @dataclasses.dataclass
 class Issued:
     """An app password or an invitation. It ends with the cut-off of its holder, or of its issuer."""
@@ -159,6 +166,8 @@ class Model:
         self.viruses, self.filtered = set(), set()
         # Everything that was `Issued` and has not met a cut-off.
         self.issued = []
+        # For each accepted subject, the `Journaled` that its reports must agree with.
+        self.journaled = {}
         # The author of the message that is being resolved; `None` for the outside.
         self.author = None
         for customer in CUSTOMERS:
@@ -333,6 +342,19 @@ class Model:
             return DEFERRED, []
         return ACCEPTED, list(self.run_sieve(copies, []))
 
+    def journal(self, author, address, copies):
+        """A customer learns only of mail that has reached it, and of no address that it has not named itself."""
+        needed = {domain_of(author.address): set()} if author else {}
+        for account in (copy.to for copy in copies if isinstance(copy.to, Account)):
+            needed.setdefault(domain_of(account.address), set()).add(account.address)
+        reached = [one for copy in copies for one in (author, *copy.route, copy.to) if isinstance(one, Recipient)]
+        allowed = {customer: set() for customer in (customer_of(address), *(one.customer for one in reached))}
+        for one in (one for one in self.recipients if one.customer in allowed):
+            allowed[one.customer].update(to.address for listed in one.lists.values() for to in listed)
+        if author:
+            allowed.setdefault(author.customer, set()).add(address)
+        return Journaled(needed, allowed)
+
     def send(self, subject, author, address, is_virus):
         """Records a message, whose `author` is `None` if it comes from outside. Returns the right replies."""
         if self.is_remote(address) and not author:
@@ -347,6 +369,8 @@ class Model:
             # The quarantine counts in the quota.
             may_lack_room = not is_postmaster(address) and any(self.is_closed(one) for copy in copies for one in copy.route)
             return {REFUSED} if author else {ACCEPTED, DEFERRED if may_lack_room else ACCEPTED}
+        if reply == ACCEPTED:
+            self.journaled[subject] = self.journal(author, address, copies)
         for place, copy in {copy.place: copy for copy in copies}.items():
             routes = {other for other in copies if other.place == place}
             if isinstance(copy.to, str):

@@ -214,6 +214,22 @@ def revoke(model, dice, site):
 
 
 @operation()
+def set_retention(model, dice, site):
+    """A customer's retention rule covers no stranger, and no stranger can set or preview one."""
+    account = pick(dice, model.active())
+    stranger = pick(dice, [one for one in model.active() if one.customer != account.customer])
+    yield f"give the customer of {account.address} a retention rule for a moment, and let {stranger.address} try"
+    path = f"/customers/{account.customer}/retention"
+    body = {"rules": [{"folder": "inbox", "subfolders": False, "days": 1}]}
+    for method, target in ("POST", f"{path}/preview"), ("PUT", path), ("PUT", f"{site.home(account)}/retention"):
+        expect(site.refusal(stranger, method, target, body), SEPARATION, "a stranger reached a retention rule")
+    site.administer(account, "PUT", path, body)
+    folders = site.operate("GET", f"{site.home(stranger)}/retention/folders")["folders"]
+    expect(all(folder["source"] == "filter" for folder in folders), SEPARATION, "a retention rule covers a stranger")
+    site.administer(account, "PUT", path, {"rules": []})
+
+
+@operation()
 def answer_shares(model, dice, site):
     """A guest declines all that an owner shares, now and later, or takes that back."""
     account, guest = pick(dice, [(account, guest) for account in model.active() for guest in model.active()
@@ -362,6 +378,64 @@ def cut_off(model, dice, site, by):
     site.close_sessions(keep=[one for one in model.active() if one is not account])
     for issued in ended:
         expect(not site.admits(issued), REVOCATION, f"the {issued.kind} of {issued.holder.address} still works")
+
+
+@operation()
+def lend_to_team(model, dice, site):
+    """An account is a team mailbox for a while. It returns as a person, without members or credentials."""
+    account = pick(dice, [one for one in owners(model) if model.state(one.address) == LIVE], lambda one: one.grants)
+    member = pick(dice, [one for one in model.active() if one.customer == account.customer and one is not account])
+    stranger = pick(dice, [one for one in model.administrators.values() if one.customer != account.customer and one in model.active()])
+    # An undo would bring back the grant of a deleted account.
+    require(not (model.deleted and (model.deleted.key, "mailbox") in account.grants))
+    account.pause()
+    account.grants = {(key, name) for key, name in account.grants if name != "mailbox"}
+    member.was_guest = True
+    ended = [one for one in model.issued if one.holder is account]
+    model.issued = [one for one in model.issued if one not in ended]
+    yield f"make {account.address} a team mailbox of {member.address}, try {stranger.address}, and make it a person again"
+    path, administrator = f"{site.home(account)}/team", model.administrators[account.customer]
+    body = {"kind": "team", "add": [member.address]}
+    expect(site.refusal(stranger, "PATCH", path, body) == "not-allowed", SEPARATION, "a stranger has made a team")
+    code = site.refusal(administrator, "PATCH", path, body | {"add": [stranger.address]})
+    expect(code == "invalid-member", SEPARATION, f"the refusal of a stranger as a member is {code}")
+    site.administer(account, "PATCH", path, body)
+    site.close_sessions(keep=[one for one in model.active() if one is not account])
+    is_shared = account.key not in member.declined
+    expect((account.address in site.shared_inboxes(member)) == is_shared, SEPARATION, "the member has the wrong access")
+    senders = site.allowed_senders(member, [account.address])
+    expect(bool(senders) == (is_shared and not account.is_held), SEPARATION, f"the member may send as {senders}")
+    expect(not site.allowed_senders(stranger, [account.address]), SEPARATION, "a stranger sends as the team")
+    history = f"{site.home(account)}/mail-history/messages"
+    expect(not (is_shared and site.refusal(member, "GET", history)), SEPARATION, "the member cannot read the history")
+    expect(site.refusal(stranger, "GET", history), SEPARATION, "a stranger reads the history of the team")
+    code = site.refusal(administrator, "PUT", f"{site.home(account)}/password", {})
+    expect(code == "team-no-login", REVOCATION, f"the refusal of a password is {code}")
+    site.administer(account, "PATCH", path, {"kind": "person"})
+    expect(site.refusal(member, "GET", history), REVOCATION, "a former member reads the history")
+    for issued in ended:
+        expect(not site.admits(issued), REVOCATION, f"the {issued.kind} of {account.address} still works")
+    site.logins[account.key]["password"] = site.operate("PUT", f"{site.home(account)}/password", {})["password"]
+
+
+@operation()
+def legal_hold(model, dice, site):
+    """A legal hold is its customer's alone, is hidden from the owner, and prevents a purge. It changes no routing."""
+    account = pick(dice, owners(model))
+    stranger = pick(dice, [one for one in model.administrators.values() if one.customer != account.customer and one in model.active()])
+    yield f"place a legal hold on {account.address}, try it as {stranger.address}, and lift it"
+    path, administrator = f"{site.home(account)}/legal-hold", model.administrators[account.customer]
+    expect(site.refusal(stranger, "PUT", path, {"reason": "a case"}) == "not-allowed", SEPARATION, "a stranger places a legal hold")
+    site.administer(account, "PUT", path, {"reason": "a case"})
+    for caller in (stranger, account):
+        for request in [("GET", path), ("GET", f"{path}/messages"), ("GET", f"{path}/export"), ("DELETE", path)]:
+            expect(site.refusal(caller, *request) == "not-allowed", SEPARATION, f"{caller.address} may {request}")
+    expect(not site.request(stranger, "GET", "/legal-holds")["items"], SEPARATION, "a stranger sees the legal hold")
+    username = site.logins[account.key]["username"]
+    code = site.refusal(administrator, "DELETE", f"{site.home(account)}?confirm={username}")
+    expect(code == "legal-hold", ENFORCEMENT, f"the refusal of the deletion is {code}")
+    site.administer(account, "GET", f"{path}/messages")
+    site.administer(account, "DELETE", path)
 
 
 @operation()
@@ -560,6 +634,9 @@ class Run:
     def play(self, rounds):
         try:
             self.site.create_customers(self.model)
+            # The journals take no dice. The other half of the seeds covers a server without any.
+            if self.seed % 2:
+                self.site.start_journals()
             for domain in [*DOMAINS, *CUSTOMERS]:
                 self.apply(create, domains=[domain])
             # The claims take no dice, and the remote addresses of all later steps lie in them.

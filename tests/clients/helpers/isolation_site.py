@@ -17,6 +17,8 @@ from tenants import console, home
 from test_filter import await_directory
 
 OUTSIDER, HELO = "visitor@sender.test", "mail.sender.test"
+# The local part of an archive is the name of its domain.
+ARCHIVE = "archive.test"
 REPLIES = {2: ACCEPTED, 4: DEFERRED, 5: REFUSED}
 # So long that the queue retries only when it is told to.
 BACKOFF_SECONDS = 3600
@@ -38,6 +40,7 @@ class Site:
         self.server, self.relay, self.old = server, relay, old
         old.answers = {f"postmaster@{domain}": ["550 5.1.1 User unknown"] * 1000 for domain in DOMAINS}
         self.staff, self.turn = {}, 0
+        self.has_journals = False
         # The secret of each `Issued` of the model, by its name.
         self.secrets = {}
         self.logins, self.administrators, self.sessions, self.inboxes = {}, {}, {}, {}
@@ -60,6 +63,11 @@ class Site:
         # The model has no DNS, so no MX record could prove the reseller's domains.
         self.operate("PUT", f"/resellers/{RESELLER.key}/allowance", {"any_domain": True})
         self.operate("PUT", f"/customers/{RESOLD}/reseller", {"reseller": RESELLER.key})
+
+    def start_journals(self):
+        self.has_journals = True
+        for domain in DOMAINS:
+            self.operate("PUT", f"/domains/{domain}/journal", {"archive": f"{domain}@{ARCHIVE}"})
 
     def set_suspended(self, customer, suspended):
         request = "PATCH", f"/customers/{customer}", {"suspended": suspended}
@@ -172,7 +180,16 @@ class Site:
         """Returns the place and the subject of each copy that has left the server."""
         return [(prefix + to, subject) for prefix, sink in (("", self.relay), (OLD, self.old))
                 for _, recipients, text in list(sink.messages)
-                if (subject := subject_of(email.message_from_bytes(text))) for to in recipients]
+                if (subject := subject_of(email.message_from_bytes(text))) for to in recipients if not to.endswith(f"@{ARCHIVE}")]
+
+    def reports(self):
+        """Returns the addresses in the recipient lines of the journal reports, by domain and subject."""
+        found = {}
+        for _, (to, *_), text in list(self.relay.messages):
+            if to.endswith(f"@{ARCHIVE}") and (subject := subject_of(report := email.message_from_bytes(text))):
+                names = re.findall(r"(?:To|Cc|Bcc|Recipient|Expanded|Forwarded): ([^\s,]+)", report.get_payload(0).get_payload())
+                found.setdefault((to.split("@")[0], subject), set()).update(names)
+        return found
 
     def admits(self, issued):
         """Whether an app password or an invitation works."""

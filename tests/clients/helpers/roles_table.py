@@ -9,7 +9,8 @@ administrators those that are not for `operator`, unless the row says `self` or 
   a right   a delegate who has it            hidden    those who may not get 404 instead of 403
 
 The reseller of the target may do what its administrator may, and what a row gives to `reseller`. Support may
-do only what every user may, and the requests in `SUPPORT`.
+do only what every user may, and the requests in `SUPPORT`. The member of a team mailbox may make the requests in
+`MEMBER` for it.
 
 `{account}`, `{domain}` and the other names stand for objects of the target; see `Target`. `{=x}` is the
 text x in the place of a parameter. Rows run in order, so those that do damage come last.
@@ -32,9 +33,9 @@ SUPPORT = {
     f"GET {A}", f"GET {D}", f"POST {D}/dns/check", "POST /tickets/{ticket}/comments", "POST /api-tokens",
     *requests("GET", A, """access app-passwords auto-replies client-settings credentials delivery disposable-aliases filter
         filter/senders folder-naming group-policy history imap-import links login-names mailboxes/acl mailing-list migration oidc passkeys permissions
-        preferences rules send-as sieve sieve-scripts sieve-scripts/{=mine} sign-in-settings sign-ins tickets"""),
+        preferences retention rules send-as sieve sieve-scripts sieve-scripts/{=mine} sign-in-settings sign-ins tickets"""),
     *requests("GET", D, """address-test administrators alias-export delegates dkim dns filter migration migration/accounts
-        permissions reports/summary sending tickets usage warnings"""),
+        permissions reports/summary retention sending signature tickets usage warnings"""),
     *requests("GET", "", """accounts aliases aliases/{alias} audit audit/export certificates cluster cluster/activity cluster/time
         customers customers/{domain} customers/{domain}/sending deleted/accounts deleted/domains deleted/settings domains filter
         filter/status imap-imports login-blocks plans plans/{=large} queue queue/destinations queue/summary queue/{=1-1}
@@ -46,6 +47,19 @@ SUPPORT = {
 }
 # Support reads the audit log only for one domain at a time.
 NOT_FOR_SUPPORT = {"GET /audit", "GET /audit/export"}
+# Nothing here may make a credential, a grant or a forward, which would outlast the membership.
+MEMBER = {
+    f"GET {A}", "GET /statistics", "GET /traces",
+    *requests("GET", A, """access auto-replies files filter filter/senders mail-history mail-history/mailboxes mail-history/messages
+        mail-history/messages/{=1} mailboxes quarantine quarantine/{=1} retention/folders rules sieve-scripts sieve-scripts/{=mine}
+        storage/backups storage/backups/jobs/{=1-0} storage/largest"""),
+    *requests("POST", A, """auto-reply-preview mail-history/restore mailboxes quarantine/{=1}/block quarantine/{=1}/release rules/apply
+        rules/preview storage/backups/browse storage/backups/restore storage/empty"""),
+    *requests("PUT", A, "auto-replies/{=a} files/{=a.txt} rules rules/script sieve/active sieve-scripts/{=mine}"),
+    *requests("PATCH", A, "filter services"),
+    *requests("DELETE", A, """auto-replies/{=a} files/{=a.txt} filter/senders/{=a@elsewhere.test} filter/training quarantine/{=1}
+        sieve-scripts/{=none}"""),
+}
 
 TABLE = [
     ("GET /openapi.json", "public"),
@@ -188,6 +202,7 @@ TABLE = [
     (f"GET {A}/login-names", OWN),
     (f"PUT {A}/login-names/{{alias}}", "administrator"),
     (f"DELETE {A}/login-names/{{=nobody}}", "administrator"),
+    (f"PATCH {A}/team", "accounts", {}),
     (f"GET {A}/send-as", OWN),
     (f"PUT {A}/send-as/{{alias}}", "administrator"),
     (f"DELETE {A}/send-as/{{=none@elsewhere.test}}", "accounts"),
@@ -206,6 +221,13 @@ TABLE = [
     (f"GET {A}/mail-history/documents", "self"),
     (f"POST {A}/mail-history/restore-documents", "self", {}),
     (f"POST {A}/mail-history/erase", "self", {"messages": []}),
+    ("GET /legal-holds", "legal-hold"),
+    (f"PUT {A}/legal-hold", "legal-hold", {"reason": "a case"}),
+    (f"GET {A}/legal-hold", "legal-hold"),
+    (f"GET {A}/legal-hold/messages", "legal-hold"),
+    (f"GET {A}/legal-hold/messages/{{=1}}", "legal-hold"),
+    (f"GET {A}/legal-hold/export", "legal-hold"),
+    (f"DELETE {A}/legal-hold", "legal-hold"),
     (f"GET {A}/tickets", f"{OWN} tickets"),
     (f"POST {A}/tickets", f"{OWN} tickets", {"subject": "s", "category": "other", "text": "t"}),
     (f"GET {A}/credentials", OWN),
@@ -281,6 +303,14 @@ TABLE = [
     (f"GET {D}/address-test?address={{alias}}", "aliases"),
     (f"PUT {D}/catch-all", "aliases", {"to": "{alias}"}),
     (f"DELETE {D}/catch-all", "aliases"),
+    (f"GET {D}/journal", "journal"),
+    (f"PUT {D}/journal", "journal", {"archive": "nobody@{domain}"}),
+    (f"POST {D}/journal/code", "journal", {"archive": "nobody@{domain}"}),
+    (f"POST {D}/journal/retry", "journal"),
+    (f"DELETE {D}/journal/reports", "journal"),
+    (f"DELETE {D}/journal", "journal"),
+    (f"GET {D}/signature", "administrator"),
+    (f"PUT {D}/signature", "administrator", {"text": "Regards"}),
     (f"PUT {D}/aliases/{{alias_name}}", "operator"),
     (f"DELETE {D}/aliases/{{alias_name}}", "operator hidden"),
     (f"GET {D}/administrators", "administrator"),
@@ -347,6 +377,12 @@ TABLE = [
     (f"DELETE {A}/ldap", "administrator"),
     ("GET /customers/{domain}/branding", "administrator"),
     ("PATCH /customers/{domain}/branding", "administrator", {}),
+    *(row for level in ("/customers/{domain}", D, A) for row in [
+        (f"GET {level}/retention", "administrator"),
+        (f"POST {level}/retention/preview", "administrator", {"rules": []}),
+        (f"PUT {level}/retention", "administrator", {"rules": []}),
+    ]),
+    (f"GET {A}/retention/folders", OWN),
     ("GET /customers/{domain}/connections", "administrator"),
     ("GET /customers/{domain}/sending", "administrator"),
     ("PUT /customers/{domain}/budgets", "operator", {}),
@@ -411,6 +447,11 @@ TABLE = [
     (f"GET {A}/oidc", OWN),
     (f"DELETE {A}/oidc", "administrator"),
     ("DELETE /customers/{domain}/oidc", "administrator"),
+    ("GET /languages", "user"),
+    ("GET /language-template", "operator"),
+    ("PUT /languages/{=fr}", "operator", {}),
+    ("GET /languages/{=fr}", "operator"),
+    ("DELETE /languages/{=fr}", "operator"),
     ("GET /service-mail", "operator"),
     ("PATCH /service-mail", "operator", {}),
     ("GET /tickets", "operator"),

@@ -48,8 +48,21 @@ def letter(account, marker, name, more=""):
 def fill(tenant, marker="marker"):
     """Fills `tenant.ann`, whose free texts contain `marker`. She gains `totp` and `app_password`."""
     with tempfile.TemporaryDirectory() as folder:
-        for step in (fill_domain, fill_settings, fill_mail, fill_web, fill_credentials):
+        for step in (fill_legal_hold, fill_domain, fill_settings, fill_mail, fill_web, fill_credentials):
             step(tenant.server, tenant, marker, pathlib.Path(folder))
+
+
+def fill_legal_hold(server, tenant, marker, folder):
+    """A legal hold would prevent a deletion, so it is lifted. What it has preserved stays for a week."""
+    address, client = tenant.ann["address"], dav.Dav(server, tenant.ann)
+    cli(server, "legal-hold", "place", address, "--reason", f"{marker}-case")
+    with mail.imap(server, tenant.ann) as imap:
+        replies = [imap.create("Gone"), imap.append("Gone", None, None, letter(tenant.ann, marker, "preserved")), imap.delete("Gone")]
+        assert {status for status, _ in replies} == {"OK"}, replies
+    client.put(client.book + "gone.vcf", dav.card("gone", f"{marker}-preserved"), content_type="text/vcard")
+    client("DELETE", client.book + "gone.vcf")
+    cli(server, "history", "erase", address, "--all", "--yes")
+    cli(server, "legal-hold", "lift", address, "--yes")
 
 
 def fill_domain(server, tenant, marker, folder):
@@ -57,7 +70,10 @@ def fill_domain(server, tenant, marker, folder):
     cli(server, "customer", "sending", name, "--messages-per-day", 900)
     cli(server, "branding", "--customer", name, "--color", "#0a7d55", "--sender-address", f"service@{name}")
     cli(server, "domain", "sending", name, "--messages-per-day", 800)
+    cli(server, "domain", "signature", name, "--text", "{name}, {domain}")
     cli(server, "domain", "permissions", name, "--aliases", 7)
+    for level, who in [("--customer", name), ("--domain", name), ("--account", tenant.ann["address"])]:
+        cli(server, "retention", "set", level, who, "--folder", "trash", "--days", 4000, "--confirm", who)
     cli(server, "domain", "alias", "add", name, f"alias-{name}")
     cli(server, "domain", "delegate", "set", name, tenant.bob["address"], "--rights", "accounts")
     cli(server, "domain", "catch-all", name, tenant.ann["address"])
@@ -117,6 +133,8 @@ def fill_mail(server, tenant, marker, folder):
         replies += [client.select("Team"), client.uid("store", "1", "+flags", r"(\Deleted)"), client.expunge(),
                     client.uid("store", "2", "+flags", rf"(\Deleted {marker}-keyword)")]
         assert {status for status, _ in replies} == {"OK"}, replies
+    with mail.submission(server, bob) as client:
+        client.sendmail(ann["address"], [bob["address"]], f"From: {ann['address']}\r\nSubject: on her behalf\r\n\r\nHello\r\n")
     # These come last, so that the colleague gets no copy of the mail.
     cli(server, "account", "bcc", ann["address"], bob["address"])
     status, response = call(server, bob, "PUT", f"{home(ann)}/forward", {"to": [bob["address"]], "keep_copy": True})
@@ -146,3 +164,5 @@ def fill_credentials(server, tenant, marker, folder):
     cli(server, "sender", "hold", name, "--reason", f"{marker}-hold")
     console(server, "POST", "/imap-imports", {"host": "127.0.0.1", "port": 1, "account": name, "password": "old password"})
     cli(server, "import", "imap", "pause", name)
+    # This comes last, so that the archive gets no copy of the mail.
+    cli(server, "journal", "set", tenant.name, f"admin@{tenant.name}")

@@ -554,3 +554,14 @@ def test_the_commands_say_what_is_missing_and_what_they_have_done(server, slapd)
     suggested = server.command("ldap", "set", own.name, "--groups", "yes").stdout.split("`")[1].split()
     assert "works" in server.command(*suggested[1:]).stdout
     assert server.command("ldap", "sync", own.name).stdout.endswith("users: 1; groups: 0; changes made: 1; skipped: 0\n")
+
+
+def test_a_sync_leaves_a_team_mailbox_without_a_login(server, slapd):
+    own = Company(server, slapd, "dan", adopt=True)
+    own.sync()
+    assert accepted(server, own.login("dan"))
+    console(server, "PATCH", f"/accounts/{own.at('dan')}/team", {"kind": "team", "add": [own.ann["address"]]})
+    assert own.sync()["listed"] == {("address-taken", "dan")}
+    dan = own.account("dan")
+    assert (dan["kind"], dan["ldap"], dan["team_members"]) == ("team", None, [own.ann["address"]])
+    assert not accepted(server, own.login("dan"))

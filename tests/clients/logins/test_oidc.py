@@ -500,3 +500,14 @@ set ssl_verify_host = no
     with mail.imap(server, ann) as client:
         for folder in ("INBOX", "Sent"):
             assert b"Subject: by mutt" in mail.wait_for(lambda: mail.bodies(client, folder))[0]
+
+
+def test_a_team_mailbox_loses_its_binding_and_gets_none(server, company):
+    bob = company.bob
+    login = f"9:{bob['address']}"
+    assert Visitor(server).sign_in(company.issuer, login, username=bob["address"])[0] == 200
+    token = company.issuer.tokens(login, "urn:jwt")["access_token"]
+    change(server, "PATCH", f"{home(bob)}/team", {"kind": "team"})
+    assert not logs_in(server, bob["address"], token)
+    assert Visitor(server).sign_in(company.issuer, login, username=bob["address"])[0] >= 400
+    assert call(server, company.admin, "PUT", f"{home(bob)}/oidc", {"subject": "bob"})[0] >= 400

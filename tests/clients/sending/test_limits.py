@@ -135,7 +135,7 @@ def test_administrators_lower_limits_and_operators_raise_them(server):
     own = f"/api/v1/senders/{admin['address']}"
     assert "only an operator" in patch(admin, {"limits": {"messages_per_day": "unlimited"}}, own)[1]["message"]
     assert patch(admin, {"pool": "default"})[0] == patch(other, {"language": "en"})[0] == 403
-    for invalid in ({"language": "de"}, {"mta_sts_mode": "on"}, {"mta_sts_max_age_seconds": 0}, {"limits": {"x": 1}},
+    for invalid in ({"language": "xx"}, {"mta_sts_mode": "on"}, {"mta_sts_max_age_seconds": 0}, {"limits": {"x": 1}},
                     {"limits": {"messages_per_day": 0}}, {"limits": {"max_message_size": 1 << 40}}):
         assert api.local(server, "PATCH", path, invalid)[0] == 422, invalid
     for method, target in (("PUT", "/hold"), ("DELETE", "/hold"), ("POST", "/purge")):

@@ -108,6 +108,20 @@ def test_changes_during_an_upload_are_kept(start, bucket):
     assert restart(node) == [0] and folders(node, tenant.ann) == before
 
 
+def test_a_legal_hold_keeps_the_pack_of_deleted_mail(start, bucket):
+    node = start(NO_HISTORY)
+    ann = filled(node).ann
+    move_out(node)
+    cli(node, "legal-hold", "place", ann["address"], "--reason", "a case")
+    expunge(node, ann, "INBOX", "1:*")
+    sweep(node)
+    assert restart(node) == [0] and len(cli(node, "legal-hold", "search", ann["address"], "zqeven")) == 3
+    cli(node, "legal-hold", "lift", ann["address"], "--yes")
+    cli(node, "store", "compact")
+    sweep(node)
+    assert not bucket.packs()
+
+
 def test_customers_with_the_same_message_are_independent(start, bucket):
     node = start()
     purged, kept, recent = (Tenant(node).ann for _ in range(3))

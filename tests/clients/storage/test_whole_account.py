@@ -41,6 +41,8 @@ TRANSIENT |= {"directory/ServerAuthors"}
 TRANSIENT |= {"directory/Budgets"}
 # No image has the issuer of a password, nor the tag of an LDAP password. test_cut_offs.py undeletes them.
 TRANSIENT |= {"directory/IssuedPassword", "directory/LdapPassword"}
+# This row needs a legal hold in force, which prevents deletions; see test_legal_hold.py.
+TRANSIENT |= {"directory/LegalHoldUsage"}
 # Backups and images hold the bytes of old mail in place of these rows. test_cold_tier.py covers them.
 TRANSIENT |= {table for table in declared() if table.startswith("mailbox/Cold")}
 # The text of attachments is derived from the mail. test_attachment_text.py covers these tables.

@@ -63,7 +63,7 @@ fn to_wire(directory: &Directory, entry: AuditEntry) -> wire::AuditEntry {
 
 /// Whether the object of an action is a username, if it looks like one. The name of a plan may too.
 fn is_about_account(action: &str) -> bool {
-    ["account.", "administrator.", "delegate.", "filter.", "group.", "support."]
+    ["account.", "administrator.", "delegate.", "filter.", "group.", "legal-hold.", "support."]
         .iter()
         .any(|noun| action.starts_with(noun))
 }
@@ -88,6 +88,7 @@ fn query_of(
         scope,
         actor: name(&params.actor),
         not_by: None,
+        reader: caller.own().map(|_| caller.name(directory)).unwrap_or_default(),
         action: params.action.trim().to_owned(),
         object: name(&params.object),
         search: params.search.trim().to_lowercase(),

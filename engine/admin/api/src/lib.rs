@@ -35,6 +35,7 @@ mod listings;
 mod login;
 mod mail;
 mod old_servers;
+mod retention;
 mod router;
 mod state;
 mod tickets;

@@ -18,7 +18,7 @@ use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum AccountCommand {
-    /// Create an account; a password is generated and shown once
+    /// Create an account, a team mailbox or a room; for a person, a password is generated and shown once
     Create(Create),
     /// List accounts
     ///
@@ -31,6 +31,9 @@ pub enum AccountCommand {
         /// List only the accounts in this state
         #[arg(long, value_enum)]
         state: Option<wire::AccountState>,
+        /// List only the accounts of this kind
+        #[arg(long, value_enum)]
+        kind: Option<wire::AccountKind>,
         #[command(flatten)]
         options: ListOptions,
     },
@@ -40,8 +43,8 @@ pub enum AccountCommand {
     Change(Change),
     /// Create accounts from a CSV file
     ///
-    /// The first row names the columns: address, and optionally name, quota, password and send_to.
-    /// Commas, semicolons or tabs separate them. If a row is bad, nothing is created and the exit
+    /// The first row names the columns: address, and optionally name, quota, password, send_to,
+    /// kind and members. Commas, semicolons or tabs separate them. If a row is bad, nothing is created and the exit
     /// status is 1.
     Import(crate::account_import::Import),
     /// Move an account to another domain
@@ -120,6 +123,8 @@ pub enum AccountCommand {
         #[arg(value_parser = units::quota)]
         quota: wire::Quota,
     },
+    /// Show or change the members of a team mailbox or a room, or change the kind of an account
+    Team(crate::team::Team),
     /// Show or change the members of a group
     Members(Members),
     /// Show or change who may write to a group, and whether its members may send from its address
@@ -178,6 +183,12 @@ pub struct Create {
     /// Set no password, which prevents logins
     #[arg(long, conflicts_with = "password_stdin")]
     no_password: bool,
+    /// A team mailbox and a room have members instead of a login
+    #[arg(long, value_enum)]
+    kind: Option<wire::AccountKind>,
+    /// A member of the team mailbox or the room; repeat it, or separate several by commas
+    #[arg(long = "member", value_name = "ACCOUNT", value_delimiter = ',', requires = "kind")]
+    members: Vec<String>,
     #[command(flatten)]
     onboarding: OnboardingOptions,
 }
@@ -208,11 +219,13 @@ const COLUMNS: [Column<wire::AccountDetails>; 8] = [
     ("STATE", state),
 ];
 
-pub(super) const FIELDS: [Column<wire::AccountDetails>; 22] = [
+pub(super) const FIELDS: [Column<wire::AccountDetails>; 24] = [
     ("username", |v| v.account.username.clone()),
     ("domain", |v| optional(v.account.domain.as_ref())),
     ("addresses", addresses),
     ("name", |v| v.account.real_name.clone()),
+    ("kind", |v| v.account.kind.to_string()),
+    ("team members", |v| joined(&v.account.team_members)),
     ("role", |v| v.account.role.as_str().to_owned()),
     ("state", state),
     ("last sign-in", |v| optional(v.last_sign_in_ms.map(timestamp))),
@@ -254,7 +267,12 @@ fn state(details: &wire::AccountDetails) -> String {
         (details.awaits_data, "awaits data"),
         (account.disabled, "disabled"),
         (account.locked, "locked"),
-        (!account.has_password && account.ldap.is_none(), "no password"),
+        (account.kind == wire::AccountKind::Team, "team mailbox"),
+        (account.kind == wire::AccountKind::Room, "room"),
+        (
+            account.kind == wire::AccountKind::Person && !account.has_password && account.ldap.is_none(),
+            "no password",
+        ),
         (details.invitation_failure.is_some(), "invitation failed"),
         (account.ldap == Some(wire::LdapAccountState::Active), "LDAP"),
         (account.ldap == Some(wire::LdapAccountState::Left), "left LDAP"),
@@ -294,10 +312,10 @@ impl AccountCommand {
         let locked = |value| wire::AccountUpdate { locked: Some(value), ..Default::default() };
         match self {
             AccountCommand::Create(create) => create.run(context, client),
-            AccountCommand::List { domain, state, options } => {
+            AccountCommand::List { domain, state, kind, options } => {
                 let wire::ListQuery { search, sort, order, .. } = options.query(None);
                 let query =
-                    wire::AccountQuery { domain, state, search, sort, order, after: None, limit: None };
+                    wire::AccountQuery { domain, state, kind, search, sort, order, after: None, limit: None };
                 context.output.list(&client.list(&op::ListAccounts {}, query)?, &COLUMNS)
             }
             AccountCommand::Show(one) => crate::permissions::show_account(context, client, &one),
@@ -335,6 +353,7 @@ impl AccountCommand {
             AccountCommand::Forward(forward) => forward.run(context, client),
             AccountCommand::ConfirmForwards(confirm) => confirm.run(context, client),
             AccountCommand::Services(services) => services.run(context, client),
+            AccountCommand::Team(team) => team.run(context, client),
             AccountCommand::Members(members) => members.run(context, client),
             AccountCommand::MailingList(list) => list.run(context, client),
             AccountCommand::GroupPolicy(policy) => policy.run(context, client),
@@ -385,6 +404,8 @@ impl Create {
             password: if self.no_password { Some(None) } else { given.map(Some) },
             role: Some(self.role),
             onboarding: self.onboarding.body(),
+            kind: self.kind,
+            members: self.members,
         };
         let created = client.send(&op::CreateAccount {}, &body)?;
         let username = &created.account.account.username;

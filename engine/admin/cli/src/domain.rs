@@ -47,6 +47,11 @@ pub enum DomainCommand {
     Dns(crate::domain_dns::Dns),
     /// Show whether a domain is proven to belong to its customer, and the TXT records that would prove it
     Proof(crate::domain_proof::Proof),
+    /// Show or replace the signature that the webmail gives to the addresses of a domain
+    ///
+    /// The placeholders are `{name}`, `{address}`, `{domain}`, `{writer}` (the colleague who writes in a
+    /// shared mailbox) and `{signature}` (the user's own). A line is left out if all its placeholders are empty.
+    Signature(crate::domain_signature::Signature),
     /// Change a domain; omitted options are unchanged
     #[command(alias = "update")]
     Change(Box<Change>),
@@ -206,7 +211,7 @@ pub struct Change {
     #[arg(long, value_enum)]
     state: Option<wire::DomainState>,
     /// The language of invitations and other service mail; 'default' follows the parent or the server
-    #[arg(long, value_parser = ["en", "fr", "default"])]
+    #[arg(long)]
     language: Option<String>,
     /// Change the state even if accounts would miss mail
     #[arg(long, requires = "state")]
@@ -240,9 +245,10 @@ fn own_host(details: &wire::DomainDetails, host: Option<&String>) -> String {
     }
 }
 
-const COLUMNS: [Column<wire::DomainOverview>; 10] = [
+const COLUMNS: [Column<wire::DomainOverview>; 11] = [
     ("NAME", |v| v.domain.name.clone()),
     ("PREFIX", |v| v.domain.prefix.clone()),
+    ("CUSTOMER", |v| v.domain.customer.clone()),
     ("PLAN", |v| v.domain.plan.clone()),
     ("SUBDOMAIN OF", |v| optional(v.domain.subdomain_of.as_ref())),
     ("ADMINISTRATOR", |v| v.domain.administrator.clone()),
@@ -273,7 +279,7 @@ const FIELDS: [Column<wire::DomainDetails>; 25] = [
     ("POP3 host", |v| own_host(v, v.domain.pop_host.as_ref())),
     ("submission host", |v| own_host(v, v.domain.smtp_host.as_ref())),
     ("address book", |v| yes_no(v.domain.address_book)),
-    ("language", |v| v.domain.language.map_or("default", wire::Language::as_str).to_owned()),
+    ("language", |v| v.domain.language.map_or_else(|| "default".to_owned(), |tag| tag.to_string())),
     ("created", |v| timestamp(v.domain.created_ms)),
     ("mailboxes", |v| usage(v.mailboxes, |count| count.to_string())),
     ("storage", |v| usage(v.storage_bytes, bytes)),
@@ -330,6 +336,7 @@ impl DomainCommand {
             DomainCommand::Dkim(command) => return command.run(context, &mut client),
             DomainCommand::Sending(sending) => return sending.run(context, &mut client),
             DomainCommand::Proof(proof) => return proof.run(context, &mut client),
+            DomainCommand::Signature(signature) => return signature.run(context, &mut client),
             DomainCommand::Dns(dns) => return dns.run(context, &mut client),
             DomainCommand::List { plan, options } => {
                 let wire::ListQuery { search, sort, order, .. } = options.query(None);
@@ -405,9 +412,7 @@ impl Change {
             state: self.state,
             force: self.force,
             waive_proof: false,
-            language: self
-                .language
-                .map(|name| wire::Language::ALL.into_iter().find(|one| one.as_str() == name)),
+            language: crate::language::choice(self.language, "default")?,
         };
         let details = client.send(&op::ChangeDomain { domain: self.name.clone() }, &update)?;
         context.output.done(&details, &format!("{} changed", self.name))?;

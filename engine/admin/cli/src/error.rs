@@ -48,6 +48,9 @@ pub enum CliError {
         /// The numbers of the shards, separated by commas.
         shards: String,
     },
+    /// An action on the queue has left journal reports as they were.
+    #[error("journal reports were left in the queue; see `estafette journal`")]
+    ReportsSkipped,
     /// An irreversible action on queued mail was not confirmed.
     #[error("nothing was changed: {effect}; confirm with --yes")]
     Declined {
@@ -150,6 +153,14 @@ pub enum CliError {
         /// The number of settings.
         count: usize,
     },
+    /// The preview of retention rules has left out some accounts.
+    #[error(
+        "nothing was changed, because accounts could not be examined ({count} in all); see `estafette cluster status`, and try again"
+    )]
+    NotExamined {
+        /// The number of accounts.
+        count: u64,
+    },
     /// The test of an outside service has failed.
     #[error("the test has failed on these nodes: {nodes}")]
     TestFailed {
@@ -193,8 +204,9 @@ impl CliError {
                 "incomplete"
             }
             CliError::ColdTierProblems { .. } => "cold-tier-problems",
-            CliError::NotPublished { .. } => "incomplete",
+            CliError::NotPublished { .. } | CliError::NotExamined { .. } => "incomplete",
             CliError::Damaged { .. } => "damaged",
+            CliError::ReportsSkipped => "incomplete",
             _ => "failed",
         }
     }

@@ -27,8 +27,16 @@ pub struct ExportArguments {
 
 impl ExportArguments {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        self.write(context, |account| op::ExportAccount { account })
+    }
+
+    /// Writes the archive that an operation on the account returns.
+    pub(super) fn write<O>(self, context: &Context, operation: fn(String) -> O) -> Result<(), CliError>
+    where
+        O: op::Operation<Query = wire::ExportQuery, Request = op::NoBody, Response = op::Raw>,
+    {
         let format = self.format;
-        let export = op::ExportAccount { account: self.account.clone() };
+        let export = operation(self.account.clone());
         let query = wire::ExportQuery { format };
         let mut client = context.client()?;
         if self.file.as_os_str() == "-" {

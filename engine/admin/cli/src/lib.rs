@@ -40,6 +40,7 @@ mod deleted;
 mod domain;
 mod domain_dns;
 mod domain_proof;
+mod domain_signature;
 mod erase;
 mod error;
 mod export;
@@ -49,8 +50,11 @@ mod health;
 mod history;
 mod import;
 mod job;
+mod journal;
+mod language;
 mod ldap;
 mod leavers;
+mod legal_hold;
 mod lists;
 mod login_block;
 mod login_name;
@@ -70,6 +74,7 @@ mod plan;
 mod queue;
 mod report;
 mod reseller;
+mod retention;
 mod routing;
 mod search_index;
 mod send_as;
@@ -85,6 +90,7 @@ mod signing;
 mod stats;
 mod status;
 mod store;
+mod team;
 mod ticket;
 mod trace;
 mod units;
@@ -143,8 +149,14 @@ pub enum Command {
     Alias(alias::AliasCommand),
     /// Search domains, accounts and aliases
     Search(lists::Search),
+    /// Send a copy of all mail of a domain to an archive
+    #[command(subcommand)]
+    Journal(journal::JournalCommand),
     /// Show or change the sender and the default language of invitations, warnings and notices
     ServiceMail(service_mail::ServiceMail),
+    /// Add or correct the languages of the pages and of the server's mail
+    #[command(subcommand)]
+    Language(language::LanguageCommand),
     /// Show or change the name, logo, colour, help link and sender of the provider or a customer
     ///
     /// An empty value returns a field to the inherited one.
@@ -179,6 +191,12 @@ pub enum Command {
     /// List and restore the deleted mail of an account, or its mailboxes as they were at a moment
     #[command(subcommand)]
     History(history::HistoryCommand),
+    /// Keep everything in an account for a legal matter, and search and export it
+    #[command(subcommand)]
+    LegalHold(legal_hold::LegalHoldCommand),
+    /// Manage retention rules, which delete the mail of folders after a time
+    #[command(subcommand)]
+    Retention(retention::RetentionCommand),
     /// Show and rebuild this node's index for searches in mailboxes
     #[command(subcommand)]
     SearchIndex(search_index::SearchIndexCommand),
@@ -269,7 +287,9 @@ impl Command {
             Command::Account(command) => command.run(context),
             Command::Alias(command) => command.run(context),
             Command::Search(arguments) => arguments.run(context),
+            Command::Journal(command) => command.run(context),
             Command::ServiceMail(arguments) => arguments.run(context),
+            Command::Language(command) => command.run(context),
             Command::Branding(arguments) => arguments.run(context),
             Command::Ticket(command) => command.run(context),
             Command::Deleted(command) => command.run(context),
@@ -280,6 +300,8 @@ impl Command {
             Command::Certificate(command) => command.run(context),
             Command::Mailbox(command) => command.run(context),
             Command::History(command) => command.run(context),
+            Command::LegalHold(command) => command.run(context),
+            Command::Retention(command) => command.run(context),
             Command::SearchIndex(command) => command.run(context),
             Command::ColdTier(command) => command.run(context),
             Command::Job(command) => command.run(context),

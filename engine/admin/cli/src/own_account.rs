@@ -42,8 +42,8 @@ pub enum OwnAccountCommand {
 pub struct Preferences {
     #[command(flatten)]
     account: AccountArgument,
-    /// The language of the pages and of the server's mail
-    #[arg(long, value_parser = ["en", "fr", "auto"])]
+    /// The language of the pages and of the server's mail, such as 'fr', or 'auto'
+    #[arg(long)]
     language: Option<String>,
     /// A time zone such as Europe/Paris, or 'auto'
     #[arg(long, value_name = "ZONE")]
@@ -141,7 +141,7 @@ pub struct Empty {
 }
 
 const PREFERENCES: [Column<wire::Preferences>; 3] = [
-    ("language", |v| v.language.map_or_else(|| "auto".to_owned(), |it| format!("{it:?}").to_lowercase())),
+    ("language", |v| v.language.map_or_else(|| "auto".to_owned(), |it| it.to_string())),
     ("time zone", |v| v.time_zone.clone().unwrap_or_else(|| "auto".to_owned())),
     ("theme", |v| format!("{:?}", v.theme).to_lowercase()),
 ];
@@ -233,11 +233,7 @@ impl OwnAccountCommand {
 impl Preferences {
     fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let update = wire::PreferencesUpdate {
-            language: self.language.map(|language| match language.as_str() {
-                "en" => Some(wire::Language::En),
-                "fr" => Some(wire::Language::Fr),
-                _ => None,
-            }),
+            language: crate::language::choice(self.language, "auto")?,
             time_zone: self.time_zone.map(|zone| Some(zone).filter(|zone| zone != "auto")),
             theme: self.theme.map(|theme| match theme.as_str() {
                 "light" => wire::Theme::Light,

@@ -291,11 +291,14 @@ fn report(
     let why = match action.action {
         Kind::Hold => "already held",
         Kind::Release => "not held, or held with the account; see `estafette sender release`",
-        _ => "held; see `estafette queue release`",
+        Kind::Retry => "held; see `estafette queue release`",
+        Kind::Reroute | Kind::Bounce | Kind::Delete => "journal reports",
     };
     let skipped = optional((result.skipped > 0).then(|| format!("; {} skipped ({why})", result.skipped)));
     context.output.done(&result, &format!("{done} {}{skipped}", participle(action.action)))?;
-    require_all_shards(result.missing_shards)
+    require_all_shards(result.missing_shards)?;
+    let is_removal = matches!(action.action, Kind::Reroute | Kind::Bounce | Kind::Delete);
+    if is_removal && result.skipped > 0 && !action.dry_run { Err(CliError::ReportsSkipped) } else { Ok(()) }
 }
 
 fn list(

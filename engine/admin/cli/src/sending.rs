@@ -115,7 +115,7 @@ pub struct DomainSending {
     /// The name of the domain
     name: String,
     /// The default language of DSNs and service mail
-    #[arg(long, value_parser = ["en", "fr"])]
+    #[arg(long)]
     language: Option<String>,
     /// Send from this source address pool
     #[arg(long, value_name = "NAME")]

@@ -19,7 +19,7 @@ pub(super) async fn checks(health: &Arc<Health>, domain: &Arc<HostedDomain>) -> 
         Some(fresh) => Some(fresh.status),
         None => (!dns::request(health, domain)).then_some(DnsStatus::Unknown),
     };
-    let stuck = queue::stuck(health).await;
+    let (stuck, backlogs) = tokio::join!(queue::stuck(health), crate::journals::survey(health));
     let stuck_messages = stuck.by_domain.get(&domain.id).copied().unwrap_or(0);
     let nearly_full = health.lists.read().await.usage(domain.id).nearly_full;
     let storage_full = health.directory().is_storage_full(domain.id);
@@ -37,6 +37,7 @@ pub(super) async fn checks(health: &Arc<Health>, domain: &Arc<HostedDomain>) -> 
     list.add("domain-destinations", Warning, &page("aliases"), Outcome::naming(&dead_destinations));
     let queued = Outcome::counting(stuck_messages).if_complete(stuck.is_complete);
     list.add("domain-queue", Warning, &page("log"), queued);
+    crate::journals::add_of_domain(&mut list, health, &backlogs, domain);
     records(&mut list, domain, checked.as_ref(), &page("dns"));
     wire::DomainWarnings {
         checks: list.finish(),

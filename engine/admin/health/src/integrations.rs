@@ -44,7 +44,7 @@ fn names_of(directory: &Directory, customers: impl Iterator<Item = CustomerId>) 
     customers.filter_map(|id| Some(directory.customer(id)?.name.clone())).collect()
 }
 
-fn page(customer: &str, rest: &str) -> String {
+pub(super) fn page(customer: &str, rest: &str) -> String {
     // Most customers are named after a domain, and the CLI prints the path.
     const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'-');
     format!("/customers/{}/{rest}", utf8_percent_encode(customer, ENCODED))

@@ -17,6 +17,8 @@ mod declared_metrics;
 mod dns;
 mod domain;
 mod integrations;
+mod journals;
+mod legal_holds;
 mod nodes;
 mod provider;
 mod queue;
@@ -208,6 +210,7 @@ struct Checks {
     claims: claims::Schedule,
     domains: Survey<dns::Summary>,
     queue: Survey<queue::Stuck>,
+    journals: Survey<estafette_mailstore::Backlogs>,
     certificates: Survey<Option<server::Certificates>>,
     /// The server's list, as it was last computed.
     latest: Mutex<Vec<wire::HealthCheck>>,

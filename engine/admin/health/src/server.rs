@@ -41,10 +41,11 @@ pub(super) struct Cluster {
 }
 
 pub(super) async fn checks(health: &Arc<Health>) -> Vec<wire::HealthCheck> {
-    let ((reports, silent), faults, stuck, certificates, tickets, cold, restore, settings) = tokio::join!(
+    let ((reports, silent), faults, stuck, backlogs, certificates, tickets, cold, restore, settings) = tokio::join!(
         nodes::collect(health),
         faults(health),
         queue::stuck(health),
+        crate::journals::survey(health),
         survey_certificates(health),
         tickets(health),
         cold_tier::survey(health),
@@ -66,6 +67,7 @@ pub(super) async fn checks(health: &Arc<Health>) -> Vec<wire::HealthCheck> {
     crate::settings::add(&mut list, &settings);
     let waiting = Outcome::naming(&stuck.destinations).if_complete(stuck.is_complete);
     list.add("queue", Warning, "/operator/queue", waiting);
+    crate::journals::add(&mut list, health, &backlogs);
     list.add("senders", Warning, "/operator/queue?tab=busiest", Outcome::counting(held as u64));
     Certificates::add(Option::as_ref(&certificates), &mut list);
     list.add("domain-created", Notice, "/domains", Outcome::fails_if(!has_domains)).setup(true);
@@ -93,6 +95,7 @@ pub(super) async fn checks(health: &Arc<Health>) -> Vec<wire::HealthCheck> {
     );
     cluster.jobs(&mut list);
     integrations::add(&mut list, &health.directory(), &cluster);
+    crate::legal_holds::add(&mut list, crate::legal_holds::survey(health).await);
     list.add("tickets", Notice, "/operator/tickets", tickets);
     list.finish()
 }

@@ -5,7 +5,7 @@
 //!
 //! Invariants:
 //! - A queue entry needs a [`Clearance`] that names each of its remote recipients, and only
-//!   [`Cleared::check`] makes one that names any.
+//!   [`Cleared::check`] makes one that names any other than the archive of a journal.
 //! - Forwards and auto-replies count against limits of their own, so a stranger's mail never uses up
 //!   the limits on an account's submissions.
 
@@ -106,6 +106,11 @@ pub struct Clearance {
 }
 
 impl Clearance {
+    /// The clearance of a journal report. Its archive is proven, so it counts in no limit (decision 179).
+    pub(crate) fn of_archive(address: Address) -> Clearance {
+        Clearance { author: None, recipients: BTreeMap::from([(address, None)]), is_held: false }
+    }
+
     /// The clearance of local copies that wait until the hold on their `author` ends.
     pub fn held(author: AccountId) -> Clearance {
         Clearance { author: Some(author), recipients: BTreeMap::new(), is_held: true }

@@ -62,6 +62,7 @@ impl MailStore {
 
     async fn expire_account(&self, at: AccountRef) -> Result<(), Error> {
         let Some(now_ms) = self.peers.confirmed_time_ms() else { return Ok(()) };
+        self.check_legal_hold(at).await?;
         let store = self.store.clone();
         let retention = self.locator().retention(at.account);
         if !blocking(move || Ok(retention.is_exceeded(&store, at, now_ms)?)).await? {

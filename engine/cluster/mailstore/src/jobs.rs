@@ -29,6 +29,7 @@ impl MailStore {
         self.start_indexer(jobs);
         crate::queue_metrics::start(self, jobs);
         self.start_history_expiry(jobs);
+        self.start_legal_holds(jobs);
         self.start_blob_maintenance(keeps_blobs, jobs);
     }
 }

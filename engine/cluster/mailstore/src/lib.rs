@@ -41,6 +41,8 @@ mod import;
 mod indexer;
 mod install;
 mod jobs;
+mod journal;
+mod legal_hold;
 mod line_endings;
 mod locator;
 mod maildrop;
@@ -77,6 +79,7 @@ pub use estafette_search_index::{
 };
 pub use indexer::IndexStatus;
 pub use install::Installation;
+pub use journal::Backlogs;
 pub use line_endings::LineEndings;
 pub use locator::{AccountLocator, locate, shard_move_id};
 pub use maildrop::MaildropSession;

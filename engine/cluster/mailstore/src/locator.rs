@@ -99,11 +99,14 @@ impl AccountLocator {
 
     /// The limits of an account's history, which this node adds to its commands.
     pub fn retention(&self, account: AccountId) -> Retention {
-        let quota = self.directory.read().kept_account(account).and_then(|account| account.quota_bytes);
+        let directory = self.directory.read();
+        let quota = directory.kept_account(account).and_then(|account| account.quota_bytes);
+        let legal_hold = directory.legal_hold_record(account);
         Retention {
             keep_ms: self.history_retention.value().millis(),
             max_bytes: quota.unwrap_or(self.history_max_size.value().bytes()),
             max_records: HISTORY_RECORDS_MAX,
+            legal_hold: legal_hold.and_then(|record| record.in_force.is_some().then_some(record.revision)),
         }
     }
 

@@ -60,6 +60,8 @@ pub struct NewQueueEntry {
     pub about: Option<AccountId>,
     /// For a DSN or a notice, the domain in whose customer's share it is sent. Requires cluster format 4.
     pub charged_to: Option<DomainId>,
+    /// Set for a journal report; see [`NewQueueEntry::of_report`].
+    pub journal: Option<estafette_model::JournalReport>,
     /// The proof that the remote recipients have passed the check of outgoing mail.
     pub clearance: Clearance,
 }
@@ -163,6 +165,7 @@ impl NewQueueEntry {
                 forwarders,
                 about,
                 charged_to: self.charged_to,
+                journal: self.journal,
                 ..Default::default()
             },
         }

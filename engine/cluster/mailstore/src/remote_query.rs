@@ -6,12 +6,13 @@
 use crate::{Error, MailStore, quarantine};
 use estafette_mailbox::read::{self as mailboxes, Listed};
 use estafette_mailbox::{AccountRef, AccountView, KnownSender, Lookup, MailboxName, SignInHistory};
+use estafette_model::JournalBacklog;
 pub use estafette_model::MailboxInfo;
 use estafette_node::PeerCall;
 use estafette_queue::{Counters, EntryId, EntryKey, Filter, Selection, Transcript, read, select};
 use estafette_raft::{Channel, NodeId};
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, MailboxId, ShardId};
+use estafette_types::{AccountId, DomainId, MailboxId, ShardId};
 use futures_util::future::join_all;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -70,6 +71,7 @@ enum Query {
     #[n(16)] Collections(#[n(0)] AccountId),
     /// The senders on whom the owner of an account has decided, after a read barrier.
     #[n(17)] DecidedSenders(#[n(0)] AccountId),
+    #[n(40)] JournalBacklogs,
 }
 
 impl Query {
@@ -114,6 +116,7 @@ pub(crate) enum Response {
     #[n(15)] CanWait(#[n(0)] Vec<bool>),
     #[n(16)] Collections(#[n(0)] Vec<String>),
     #[n(17)] DecidedSenders(#[n(0)] Vec<KnownSender>),
+    #[n(40)] JournalBacklogs(#[n(0)] Vec<(DomainId, JournalBacklog)>),
 }
 
 impl MailStore {
@@ -323,6 +326,17 @@ impl MailStore {
         }
     }
 
+    /// Returns the totals of the journal reports in the queue of a shard.
+    pub(crate) async fn query_backlogs(
+        &self,
+        shard: ShardId,
+    ) -> Result<Vec<(DomainId, JournalBacklog)>, Error> {
+        match self.query(shard, Query::JournalBacklogs).await? {
+            Response::JournalBacklogs(all) => Ok(all),
+            _ => Err(Error::NoShard(shard)),
+        }
+    }
+
     /// Queries the support tickets of a shard.
     pub(crate) async fn query_tickets(
         &self,
@@ -382,6 +396,9 @@ impl MailStore {
                 Query::Usage(accounts) => {
                     let usage = accounts.into_iter().map(|account| mailboxes::usage(&view, at(account)));
                     Response::Usage(usage.collect::<Result<_, _>>()?)
+                }
+                Query::JournalBacklogs => {
+                    Response::JournalBacklogs(estafette_queue::journal_backlogs(&view, shard)?)
                 }
                 Query::CanWait(accounts) => {
                     let all = accounts.into_iter().map(|id| estafette_queue::can_wait(&view, shard, id));

@@ -4,10 +4,11 @@ use crate::session::blocking;
 use crate::{Error, MailStore};
 use estafette_directory::{AclChange, Change, Directory, Observer, OwnerChange, Shared};
 use estafette_mailbox::{
-    AccountRef, Action, DeliveryId, Flags, NewMessage, Response, SpecialUse, SystemFlags, Target,
+    AccountRef, Action, DeliveryId, Flags, NewMessage, Response, SentBy, SpecialUse, SystemFlags, Target,
 };
 use estafette_raft::NewBlob;
-use estafette_types::{AccountId, MailboxId, ReversePath, Rights};
+use estafette_storage::BlobHash;
+use estafette_types::{AccountId, EmailId, MailboxId, ReversePath, Rights};
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::sync::watch;
 
@@ -77,21 +78,53 @@ impl MailStore {
     /// Stores a message that a member has sent in the Sent folder of `team`, once for each `queue_id`. The
     /// message has left already, so a failure is only logged.
     #[crate::boxed]
-    pub async fn file_sent(&self, team: AccountId, queue_id: [u8; 16], blob: NewBlob) {
-        if let Err(error) = self.store_sent(team, queue_id, blob).await {
+    pub async fn file_sent(&self, team: AccountId, member: AccountId, queue_id: [u8; 16], blob: NewBlob) {
+        if let Err(error) = self.store_sent(team, member, queue_id, blob).await {
             tracing::warn!(account = team.0, %error, "cannot file a member's message in Sent");
         }
     }
 
-    async fn store_sent(&self, team: AccountId, queue_id: [u8; 16], blob: NewBlob) -> Result<(), Error> {
+    /// The name and the primary address of an account.
+    pub fn person(&self, id: AccountId) -> Option<SentBy> {
+        let directory = self.directory().read();
+        let account = directory.account(id)?;
+        let address = directory.primary_address(account)?.to_string();
+        Some(SentBy { name: account.real_name.trim().to_owned(), address })
+    }
+
+    /// Records that `member` has sent an email of a shared account, whose message is `blob`. The message
+    /// has left already, so a failure is only logged.
+    #[crate::boxed]
+    pub async fn record_sent_by(&self, at: AccountRef, email: EmailId, blob: BlobHash, member: AccountId) {
+        let Some(by) = self.person(member) else { return };
+        match self.execute(at, Action::RecordSentBy { email, blob, by }, Vec::new()).await {
+            Ok(_) | Err(Error::FormatNotActive(_)) => {}
+            Err(error) => {
+                tracing::warn!(account = at.account.0, %error, "cannot record who has sent a message")
+            }
+        }
+    }
+
+    async fn store_sent(
+        &self,
+        team: AccountId,
+        member: AccountId,
+        queue_id: [u8; 16],
+        blob: NewBlob,
+    ) -> Result<(), Error> {
         let Some(at) = self.account_ref(team) else { return Ok(()) };
         let seen = Flags { system: SystemFlags::SEEN, ..Flags::default() };
         let (message, blob) = blocking(move || Ok((NewMessage::of(&blob, seen, None)?, blob))).await?;
         let id = DeliveryId { message: queue_id, recipient: SENT_COPY };
         let target = Target::Use(SpecialUse::Sent);
+        let hash = blob.hash();
         let action = Action::Deliver { id, target, message, quota: self.quota(team) };
         match self.execute(at, action, vec![blob]).await? {
             (_, Response::Refused(refusal)) => Err(refusal.into()),
+            (at, Response::Delivered(copy) | Response::Duplicate(copy)) => {
+                self.record_sent_by(at, copy.email, hash, member).await;
+                Ok(())
+            }
             _ => Ok(()),
         }
     }

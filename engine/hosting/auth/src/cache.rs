@@ -286,6 +286,7 @@ mod tests {
             created_ms: 0,
             password_ms: 0,
             cut_off: None,
+            shared_kind: None,
         };
         Login { account: Arc::new(account), block: None }
     }

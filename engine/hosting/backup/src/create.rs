@@ -131,6 +131,7 @@ pub(crate) fn new_manifest(live: &Live, occasion: Occasion) -> Result<Manifest, 
         time_ms,
         scheduled: occasion == Occasion::Night,
         store_format: estafette_storage::FORMAT.into(),
+        cluster_format: Some(live.mail.directory().read().format()),
         data_key: live.mail.directory().data_key().clone(),
         ..Manifest::default()
     })

@@ -9,6 +9,7 @@
 //! | `erasures/NAME` | an [`Erased`](crate::erasure::Erased) |
 //! | `drills/last` | a [`Drill`](crate::drill::Drill) |
 //! | `identity/ID` | nothing; see [`crate::identity`] |
+//! | `legal-holds/NAME` | nothing; see [`crate::legal_holds`] |
 //!
 //! A *field* is a length (u32 LE) and that many bytes. A node is a tag and then IDs, rows or parts. A
 //! row is three fields: its key, its value, and the ID of its blob or nothing.
@@ -82,6 +83,8 @@ pub(crate) struct Manifest {
     /// The shards that could not be read, each with the time of the earlier state that was carried forward,
     /// in ms since 1970. The time is 0 if no backup had the shard.
     #[cbor(n(17), default)] pub(crate) missing_shards: BTreeMap<u32, u64>,
+    /// The cluster format that was active, and which the rows may need. Version 0.1.0 writes none.
+    #[n(18)] pub(crate) cluster_format: Option<u32>,
 }
 
 impl Manifest {

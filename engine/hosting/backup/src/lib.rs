@@ -36,6 +36,7 @@ mod heal;
 mod identity;
 mod image;
 mod key;
+mod legal_holds;
 mod margins;
 mod object_lock;
 mod offline;

@@ -9,6 +9,7 @@
 use crate::condition::Trial;
 use crate::erasure::ERASURES;
 use crate::identity::IDENTITY;
+use crate::legal_holds::LEGAL_HOLDS;
 use crate::repository::{BACKUPS, INDEX, LOCKS, PACKS, RESTORED, RETAINED, Repository};
 use crate::run::{SMALL_REQUESTS, describe_time, parallel, random};
 use crate::target::unless;
@@ -20,7 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The kinds of objects that a restore needs.
-const KINDS: [&str; 5] = [BACKUPS, PACKS, INDEX, ERASURES, IDENTITY];
+const KINDS: [&str; 6] = [BACKUPS, PACKS, INDEX, ERASURES, LEGAL_HOLDS, IDENTITY];
 const CHECK_INTERVAL_MAX: Duration = Duration::from_secs(600);
 /// The least number of checks in one period.
 const CHECKS_PER_PERIOD: u32 = 8;

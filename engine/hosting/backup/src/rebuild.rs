@@ -114,20 +114,20 @@ impl Rebuild {
         let discard = || unless(ErrorKind::NotFound, std::fs::remove_dir_all(&unfinished));
         discard().map_err(Error::file(&unfinished))?;
         let built = self.build(run, manifest, sources, pin, &unfinished);
-        let honours_erasures = built.inspect_err(|_| drop(discard()))?;
+        let honours_decisions = built.inspect_err(|_| drop(discard()))?;
         self.sealing.install(&self.data, &manifest.data_key)?;
         estafette_node::bind_store(&unfinished, &manifest.data_key)?;
         std::fs::rename(&unfinished, &finished)
             .and_then(|()| sync_parent(&finished))
             .map_err(Error::file(&finished))?;
-        if honours_erasures {
+        if honours_decisions {
             Ok(())
         } else {
-            run.conclude("the node was restored, but erased data may be back")
+            run.conclude("the node was restored, but erased data may be back, or a legal hold may be missing")
         }
     }
 
-    /// Returns whether all erasures could be repeated.
+    /// Returns whether all erasures and legal holds could be repeated.
     fn build(
         &self,
         run: &Run,
@@ -151,6 +151,7 @@ impl Rebuild {
         Directory::load(&StoreRows(&store))?.advance_ids(how.age_ms(), &mut TransactionRows(&mut tx))?;
         store.apply(tx)?;
         let honours_erasures = crate::erasure::repeat(run, &store)?;
+        let honours_legal_holds = crate::legal_holds::repeat(run, &store)?;
         let mut directory = Directory::load(&StoreRows(&store))?;
         let mut tx = store.transaction();
         let rows = &mut TransactionRows(&mut tx);
@@ -184,7 +185,7 @@ impl Rebuild {
             estafette_raft::recovery::start_log(&store, group, FIRST_NODE, 0)?;
         }
         store.flush()?;
-        Ok(honours_erasures)
+        Ok(honours_erasures && honours_legal_holds)
     }
 
     /// Writes the directory and the shared state, and also the shards unless the cluster does that.

@@ -285,6 +285,7 @@ impl Backups {
             crate::identity::start(backups, jobs);
             if backups.is_configured() {
                 crate::object_lock::start(backups, jobs);
+                crate::legal_holds::start(backups, jobs);
                 schedule::start(backups, jobs);
                 continuous::start(backups, jobs);
             }

@@ -4,6 +4,7 @@
 //! shards in batches at a bounded rate, so it is as old as one pass over all accounts.
 #![forbid(unsafe_code)]
 
+mod journals;
 mod overcommit;
 
 use estafette_boxed::boxed;
@@ -49,6 +50,7 @@ impl Listings {
         let job = Job::every("account-list-refresh", FIRST_PAUSE);
         jobs.add_with_state(job, self, move |lists, pass| Box::pin(refresh_batch(lists, preload, pass)));
         overcommit::start(self, jobs);
+        journals::start(self, jobs);
     }
 
     /// Locks the index, after it has caught up with the directory. Drop the guard before an await.
@@ -80,7 +82,7 @@ impl Listings {
     #[crate::boxed]
     pub async fn refresh_if_few(&self, domains: Option<&BTreeSet<DomainId>>) {
         let query = Query::first(AccountSort::Created, FEW);
-        let found = self.read().await.accounts(&query, domains, None, None);
+        let found = self.read().await.accounts(&query, domains, None, None, None);
         if found.next.is_none() {
             refresh(self, found.ids).await;
         }
@@ -134,7 +136,7 @@ async fn refresh_batch(lists: Arc<Listings>, preload: bool, pass: &mut Pass) -> 
         return Ok(NotDue);
     }
     let (query, pause) = pass.get_or_insert_with(|| (Query::first(AccountSort::Created, BATCH), FIRST_PAUSE));
-    let found = lists.read().await.accounts(query, None, None, None);
+    let found = lists.read().await.accounts(query, None, None, None, None);
     refresh(&lists, found.ids).await;
     query.after = found.next;
     if query.after.is_some() {

@@ -12,6 +12,7 @@
 
 mod enqueue;
 pub(crate) mod filtering;
+mod journal;
 mod old_server;
 mod outcome;
 pub(crate) mod outgoing;
@@ -422,6 +423,10 @@ impl Acceptor {
         plan.drop_filtered();
         self.plan_relaying(&incoming, reception, &addressees, &mut plan);
         let Cleared { clearance, reservation } = self.clear(&incoming, reception, &mut plan, &foreign);
+        if self.directory().read().has_journals() {
+            Box::pin(self.journal(&incoming, &options, &addressees, &mut plan)).await;
+            options.wait = self.shards().deadline();
+        }
         let log = self.describe(options.message, &mut incoming, &plan, &addressees);
         let Incoming { envelope, submitter, charged_to, body, part, .. } = incoming;
         // A replica that runs version 0.1 would drop the domain, and index the entry differently.

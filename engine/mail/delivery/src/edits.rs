@@ -160,7 +160,7 @@ impl Edits {
             } else {
                 let target = store.clone();
                 let message = message.clone();
-                spooling(store, move || spooled(&target, header, &message, body_start)).await
+                spooling(store, move || spool_from(&target, header, &message, body_start)?.finish()).await
             };
             if let Err(error) = &made {
                 tracing::warn!(%error, "cannot store a Sieve header edit; it is ignored");
@@ -170,14 +170,19 @@ impl Edits {
     }
 }
 
-/// Blocks.
-fn spooled(store: &Store, header: Bytes, message: &NewBlob, body_start: u64) -> Result<NewBlob, Error> {
+/// Starts a spool with `header`, and with `message` from the offset `body_start`. This call blocks.
+pub(crate) fn spool_from(
+    store: &Store,
+    header: Bytes,
+    message: &NewBlob,
+    body_start: u64,
+) -> Result<Spool, Error> {
     let mut spool = Spool::new(store)?;
     spool.push(&[header])?;
     for start in (body_start..message.len()).step_by(COPY_BYTES) {
         spool.push(&message.read(start..start + COPY_BYTES as u64)?)?;
     }
-    spool.finish()
+    Ok(spool)
 }
 
 /// Groups items by version, and keeps their order within each group.

@@ -13,7 +13,7 @@ use crate::compose::{self, Text};
 use bytes::Bytes;
 use estafette_directory::{Directory, Resolution, View};
 use estafette_raft::NewBlob;
-use estafette_types::{AccountId, Address, ForwardPath};
+use estafette_types::{AccountId, Address, Domain, ForwardPath};
 use std::sync::OnceLock;
 
 /// The number of bytes that are searched. Each hop prepends its headers, so ours is near the top.
@@ -26,6 +26,10 @@ const TOKEN_HEADER: &str = "X-Loop-Token";
 pub const RELAY_HEADER: &str = "X-Relay-Token";
 /// The purpose from which the key of those tokens is derived.
 const RELAY_KEY: &str = "relay token";
+/// The name of the header that holds the token of a journal report.
+pub(crate) const JOURNAL_HEADER: &str = "X-Journal-Token";
+/// The purpose from which the key of those tokens is derived.
+const JOURNAL_KEY: &str = "journal token";
 /// How long a token is valid. This limits its reuse by somebody who has seen a forwarded copy.
 const TOKEN_LIFETIME_SECONDS: u64 = 24 * 60 * 60;
 /// The number of hexadecimal digits of the hash in a token.
@@ -139,6 +143,26 @@ pub fn relay_header(directory: &View, recipient: &Address, message: Vec<Bytes>) 
 /// Returns the addresses for which a message has already been relayed to an old server.
 pub(crate) fn relayed_before(directory: &View, message: &NewBlob) -> Vec<Address> {
     addresses(&directory.data_key().derive(RELAY_KEY), RELAY_HEADER, message)
+}
+
+/// Returns the value of `X-Journal-Token` for a report of the journal of `domain`.
+pub(crate) fn journal_token(directory: &View, domain: &Domain) -> String {
+    let key = directory.data_key().derive(JOURNAL_KEY);
+    token(&key, estafette_storage::now_ms() / 1000, &format!("postmaster@{}", domain.to_ascii()), b"")
+}
+
+/// Returns whether a message is a report of the journal of `domain`, or begins with one as its attachment,
+/// as does the report that another server's journal has made of it.
+pub(crate) fn has_journal_token(directory: &View, domain: &Domain, message: &NewBlob) -> bool {
+    let key = directory.data_key().derive(JOURNAL_KEY);
+    let start = message.read(0..SEARCHED_BYTES).unwrap_or_default().concat();
+    let now_seconds = estafette_storage::now_ms() / 1000;
+    memchr::memmem::find_iter(&start, JOURNAL_HEADER)
+        .take(HEADERS_MAX)
+        .filter_map(|at| {
+            verify(&key, now_seconds, estafette_mime::fields(start.get(at..)?).next()?.value(), b"")
+        })
+        .any(|address| address.domain == *domain)
 }
 
 pub(crate) fn is_same(one: &Address, other: &Address) -> bool {

@@ -154,6 +154,7 @@ impl Job<'_> {
             generated: false,
             about: None,
             charged_to: None,
+            journal: None,
             clearance: Clearance::default(),
         };
         let acceptor = &self.context.acceptor;

@@ -76,8 +76,11 @@ impl Schedule {
         self.end_ms(entry) <= time_ms || delay_ms.is_some_and(|delay_ms| delay_ms <= time_ms)
     }
 
-    /// Returns the time at which the entry expires.
+    /// Returns the time at which the entry expires, which a journal report never does.
     pub(crate) fn end_ms(&self, entry: &Entry) -> u64 {
+        if entry.control.journal.is_some() {
+            return u64::MAX;
+        }
         entry.start_ms().saturating_add(ms(self.lifetime))
     }
 

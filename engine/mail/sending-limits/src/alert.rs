@@ -103,9 +103,14 @@ impl Limiter {
             let (id, domain) = reader.map(|reader| (reader.id, reader.domain)).unzip();
             (ServiceSender::of(&directory, host), language(&directory, id, domain.flatten()))
         };
-        let body = Part::unencoded_text(&translate(language, "hold-body", &values));
+        let body = Part::unencoded_text(&translate(&language, "hold-body", &values));
         let mail = from
-            .compose(&id.to_string(), hold.since_ms, language, &translate(language, "hold-subject", &values))
+            .compose(
+                &id.to_string(),
+                hold.since_ms,
+                &language,
+                &translate(&language, "hold-subject", &values),
+            )
             .address("To", "", &to)
             .with_envelope(configured.map_or(ForwardPath::Postmaster, ForwardPath::Address), body);
         match acceptor.accept(Incoming::generated(id, shard, Author::Nobody, mail)).await.problem() {

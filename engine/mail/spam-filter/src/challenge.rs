@@ -7,7 +7,7 @@
 use super::ScanResult;
 use super::stats::Run;
 use crate::SpamFilter;
-use estafette_delivery::generated::{Composer, Mail, Part, language, translate};
+use estafette_delivery::generated::{Composer, Mail, Part, Texts, language, translate};
 use estafette_delivery::{Acceptor, Author, Incoming, Problem, compose};
 use estafette_directory::Language;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
@@ -123,22 +123,22 @@ impl SpamFilter {
             ("days", &days),
             ("link", &link),
         ];
-        // The sender's language is unknown, so the mail has both, that of the recipient's domain first.
-        let first = self.domain_language(AccountId(challenge.account));
-        let second = if first == Language::En { Language::Fr } else { Language::En };
-        let text = [first, second]
-            .map(|language| translate(language, "challenge-body", &values))
-            .join("\n\n* * *\n\n");
-        Composer::new(&format!("{name}@{host}"), now_ms(), &translate(first, "challenge-subject", &[]))
+        // The sender's language is unknown, so English follows that of the recipient's domain.
+        let (first, second) = self.languages(AccountId(challenge.account));
+        let mut bodies =
+            Vec::from([&first, &second].map(|texts| translate(texts, "challenge-body", &values)));
+        bodies.dedup();
+        let text = bodies.join("\n\n* * *\n\n");
+        Composer::new(&format!("{name}@{host}"), now_ms(), &translate(&first, "challenge-subject", &[]))
             .address("From", "Mail Filter", &format!("postmaster@{host}"))
             .address("To", "", &compose::header_address(sender))
             .auto_replied(&challenge.message_id)
             .with_envelope(ForwardPath::Address(sender.clone()), Part::unencoded_text(&text))
     }
 
-    fn domain_language(&self, account: AccountId) -> Language {
+    fn languages(&self, account: AccountId) -> (Texts, Texts) {
         let directory = self.directory.read();
         let domain = directory.account(account).and_then(|account| account.domain);
-        language(&directory, None, domain)
+        (language(&directory, None, domain), Texts::of(&directory, Language::EN))
     }
 }

@@ -17,7 +17,7 @@
 //! - `memory` remembers reports for 30 days, and `feeds` exchanges their checksums with other sites.
 //! - `journal` and `replicate` carry events to the shared-state group, whose machine is `state`.
 //! - `logged` encodes results and verdicts for the message log.
-//! - `clawback`, `challenge` and `expiry` are background tasks on stored spam.
+//! - `clawback` and `challenge` are background tasks on stored spam.
 //!
 //! Invariant: no failure here loses a message, or delays it beyond the stage's timeout.
 //!
@@ -35,7 +35,6 @@ mod challenge;
 mod clawback;
 mod declared_metrics;
 mod envelope_checks;
-mod expiry;
 mod feedback;
 mod feeds;
 mod greylist;
@@ -237,7 +236,6 @@ impl SpamFilter {
         refit::start(&self.state, jobs);
         implicit_ham::start(self, jobs);
         imported::start(self, jobs);
-        expiry::start(self, jobs);
     }
 
     /// The `[filter]` settings.

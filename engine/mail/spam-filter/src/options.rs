@@ -50,8 +50,9 @@ impl SpamFilter {
         }
     }
 
-    /// How long the account's Junk folder keeps a message, in milliseconds; 0 for ever.
-    pub(crate) fn junk_retention_ms(&self, account: AccountId) -> u64 {
+    /// How long the account's Junk folder keeps a message, in milliseconds; 0 for ever. A retention rule
+    /// can replace this time.
+    pub fn junk_retention_ms(&self, account: AccountId) -> u64 {
         let days = self.option(PolicyOwner::Account(account), |options| options.junk_days);
         days.map_or_else(|| self.settings().junk_retention.millis(), |days| u64::from(days) * DAY_MS)
     }

@@ -6,7 +6,7 @@
 use crate::birthdays::{self, Books};
 use crate::context::{Context, OrFail, not_found};
 use crate::digest;
-use crate::principals::Listed;
+use crate::principals::{Listed, UserType};
 use crate::scheduling::State;
 use crate::sharing::{MOUNT_PREFIX, Mount};
 use crate::target::{Home, Target};
@@ -116,9 +116,9 @@ pub(crate) fn extent(document: &Document) -> Extent {
 impl Context {
     /// The vCards of the domain's accounts; `None` if its administrator has switched the directory off.
     fn directory_cards(&self) -> Option<BTreeMap<String, String>> {
-        let card = |Listed { name, address, .. }| {
+        let card = |Listed { name, address, user_type, .. }| {
             let uid = hex::encode(digest(address.as_bytes()));
-            (format!("{uid}.vcf"), card::of_address(&uid, &name, &address))
+            (format!("{uid}.vcf"), card::of_address(&uid, &name, &address, user_type == UserType::Room))
         };
         Some(self.dav.listed(self.account.id)?.into_iter().map(card).collect())
     }

@@ -1,8 +1,8 @@
 //! The principals of other people, the reports that find them (RFC 3744 §9.4, §9.5), and `expand-property`
 //! (RFC 3253 §3.8).
 //!
-//! Invariant: of other accounts, a user learns only what the domain's directory shows, which is a name and
-//! the primary address.
+//! Invariant: of other accounts, a user learns only what the domain's directory shows, which is a name,
+//! the primary address, and whether it is a group or a room.
 
 use crate::Dav;
 use crate::context::{Context, not_found};
@@ -13,7 +13,7 @@ use estafette_dav::multistatus::{Multistatus, propstats, status};
 use estafette_dav::request::Wanted;
 use estafette_dav::xml::{CALDAV, CALENDAR_SERVER, DAV, Element};
 use estafette_dav::{Condition, Error, PrincipalSearch};
-use estafette_directory::{Account, Directory};
+use estafette_directory::{Account, AccountKind, Directory};
 use estafette_node::admission::yield_turn;
 use estafette_types::{AccountId, DomainId};
 
@@ -29,7 +29,34 @@ pub(crate) struct Listed {
     /// It may be empty.
     pub(crate) name: String,
     pub(crate) address: String,
-    is_group: bool,
+    pub(crate) user_type: UserType,
+}
+
+/// The value of `calendar-user-type` (RFC 6638 §2.4.2).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum UserType {
+    Individual,
+    Group,
+    Room,
+}
+
+impl UserType {
+    pub(crate) fn of(account: &Account) -> UserType {
+        match (account.kind(), &account.group) {
+            (AccountKind::Room, _) => UserType::Room,
+            (_, Some(_)) => UserType::Group,
+            (_, None) => UserType::Individual,
+        }
+    }
+
+    /// The CUTYPE, and Apple's `record-type`.
+    fn names(self) -> (&'static str, &'static str) {
+        match self {
+            UserType::Individual => ("INDIVIDUAL", "users"),
+            UserType::Group => ("GROUP", "groups"),
+            UserType::Room => ("ROOM", "locations"),
+        }
+    }
 }
 
 /// The domain whose directory a user sees; `None` if its administrator has switched that off.
@@ -44,7 +71,7 @@ impl Listed {
             account: account.id,
             name: account.real_name.to_string(),
             address: directory.primary_address(account)?.to_string(),
-            is_group: account.group.is_some(),
+            user_type: UserType::of(account),
         })
     }
 
@@ -60,15 +87,13 @@ impl Listed {
             (CALDAV, "calendar-user-address-set") => {
                 out.with(Element::href(&format!("mailto:{}", self.address)))
             }
-            (CALDAV, "calendar-user-type") => {
-                out.with_text(if self.is_group { "GROUP" } else { "INDIVIDUAL" })
-            }
+            (CALDAV, "calendar-user-type") => out.with_text(self.user_type.names().0),
             // It follows from the address, and is closed to the user. Python's caldav fails without it.
             (CALDAV, "calendar-home-set") => {
                 out.with(Element::href(&home_url(Home::Calendars, &self.address)))
             }
             (CALENDAR_SERVER, "email-address-set") => out.with(email_address(&self.address)),
-            (CALENDAR_SERVER, "record-type") => out.with_text(if self.is_group { "groups" } else { "users" }),
+            (CALENDAR_SERVER, "record-type") => out.with_text(self.user_type.names().1),
             _ => return None,
         })
     }
@@ -114,7 +139,11 @@ impl Context {
     ) -> Result<Answer, Error> {
         let mut out = Multistatus::default();
         let mut left = limit.unwrap_or(usize::MAX).clamp(1, PRINCIPALS_MAX);
-        if search.matches(&self.display_name(), &self.addresses_of(self.user.account)) {
+        if search.matches(
+            &self.display_name(),
+            &self.addresses_of(self.user.account),
+            UserType::Individual.names().0,
+        ) {
             self.describe(&mut out, None, Resource::Fixed(&Target::Principal), wanted)?;
             left -= 1;
         }
@@ -122,7 +151,7 @@ impl Context {
         for person in others.into_iter().filter(|one| one.account != self.user.account) {
             self.check_time()?;
             let name = if person.name.is_empty() { &person.address } else { &person.name };
-            if !search.matches(name, std::slice::from_ref(&person.address)) {
+            if !search.matches(name, std::slice::from_ref(&person.address), person.user_type.names().0) {
                 continue;
             } else if left == 0 {
                 out.add_error(&self.href(target), &Condition::LIMITS.failed(""))?;

@@ -143,6 +143,11 @@ impl Context {
         &self.jmap.mail
     }
 
+    /// Whether the user is a guest that acts as the owner, because the account is its team mailbox.
+    pub(crate) fn is_member(&self) -> bool {
+        self.rights.is_some() && self.mail().directory().read().acts_for(self.at.account, self.user.account)
+    }
+
     /// Runs a future on this thread. Other requests may use the processor while it waits.
     pub(crate) fn wait<T, F: Future<Output = T>>(
         &self,

@@ -7,7 +7,7 @@
 //!
 //! Invariant: a new Bcc or Reply-To address is announced before it is stored (decision 089). A guest
 //! cannot add one, because it would outlast the guest's rights. A take-back removes those outside the
-//! customer.
+//! customer, and a team mailbox or a room shows none of them.
 
 use crate::account_call::{AccountCall, answer, ask};
 use crate::context::{Context, decode_record, encode_record};
@@ -188,7 +188,13 @@ fn all(context: &Context, view: &AccountView) -> Result<(Vec<(u64, Identity)>, S
     // An address can have edits from before and after a rename. The latest counts.
     records.sort_by_key(|(_, record)| record.stored_ms);
     let mut stored = BTreeMap::new();
-    for (id, record) in records {
+    let account = context.at.account;
+    let has_login = context.mail().directory().read().account(account).is_none_or(|one| one.has_login());
+    for (id, mut record) in records {
+        // The person whose account this was must get no copy of what the members send.
+        if !has_login {
+            record.remove_outside(&context.mail().directory().read(), account);
+        }
         let identity = record.after_renames(context);
         stored.insert(if id & DERIVED == 0 { id } else { derived_id(&identity.email) }, identity);
     }
@@ -275,6 +281,32 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
     context.directory_barrier()?;
     let (all, state) = all(context, &context.view()?)?;
     call.among(all.iter().map(|(id, one)| one.render(*id)).collect(), &state, &context.budget)
+}
+
+/// `SignatureTemplate/get`: the templates of the customer's domains in which the account has identities.
+pub(crate) fn signature_templates(context: &mut Context, arguments: Fields) -> Result<Object, Error> {
+    arguments.finish()?;
+    context.directory_barrier()?;
+    let (identities, _) = all(context, &context.view()?)?;
+    let directory = context.mail().directory().read();
+    let customer = directory.customer_of_account(context.at.account);
+    let mut domains = BTreeMap::<_, Vec<_>>::new();
+    for (id, identity) in identities {
+        let Ok(address) = Address::parse(&identity.email) else { continue };
+        let domain = directory.domain_named(&address.domain).filter(|one| Some(one.customer) == customer);
+        if let Some(domain) = domain {
+            domains.entry(domain.id).or_default().push(Id::Identity.of(id));
+        }
+    }
+    let describe = |(domain, ids)| {
+        let template = directory.signature_template(domain)?;
+        Some(json!({"identityIds": ids, "text": template.text, "isHtml": template.is_html}))
+    };
+    let list: Vec<_> = domains.into_iter().filter_map(describe).collect();
+    let guest = directory.account(context.user.account).filter(|user| user.id != context.at.account);
+    let writer = guest.map(|user| user.real_name.to_string()).unwrap_or_default();
+    drop(directory);
+    Ok(object(context.budget.charge(json!({"list": list, "writer": writer}))?))
 }
 
 pub(crate) fn changes(context: &mut Context, arguments: Fields) -> Result<Object, Error> {

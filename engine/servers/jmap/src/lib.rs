@@ -58,6 +58,7 @@ mod vacation;
 pub use declared_metrics::METRICS;
 pub use http::{EVENTS_PATH, PATH_PREFIX, SESSION_PATH};
 pub use identity::{identity_destinations, remove_outside_identity_destinations};
+pub use mailbox::mailbox_id;
 pub use submission::{Scheduled, cancel_scheduled, list_scheduled, release_scheduled};
 
 use estafette_auth::{Fingerprint, SignIns};

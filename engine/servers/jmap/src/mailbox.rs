@@ -16,6 +16,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const COUNTS: [&str; 4] = ["totalEmails", "unreadEmails", "totalThreads", "unreadThreads"];
 
+/// The ID under which JMAP clients know a mailbox.
+pub fn mailbox_id(mailbox: MailboxId) -> String {
+    Id::Mailbox.of(mailbox.0)
+}
+
 fn role(mailbox: &Mailbox) -> Option<String> {
     let of_use = mailbox.special_use.map(|special| special.default_name().to_ascii_lowercase());
     of_use.or_else(|| mailbox.path.is_inbox().then(|| "inbox".to_owned()))

@@ -41,6 +41,7 @@ const METHODS: &[(&str, Capability, Handler)] = &[
     ("Identity/get", Submission, identity::get),
     ("Identity/changes", Submission, identity::changes),
     ("Identity/set", Submission, identity::set),
+    ("SignatureTemplate/get", Capability::Webmail, identity::signature_templates),
     ("EmailSubmission/get", Submission, submission::get),
     ("EmailSubmission/changes", Submission, |context, arguments| {
         changes(context, arguments, submission::SUBMISSIONS, Id::Submission)

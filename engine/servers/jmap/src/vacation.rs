@@ -45,7 +45,7 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
     let call = Get::parse(&mut arguments, &context.created)?;
     arguments.finish()?;
     context.directory_barrier()?;
-    let responder = current(context.mail(), context.user.account);
+    let responder = current(context.mail(), context.at.account);
     call.among(vec![render(&responder)], &state_of(&responder), &context.budget)
 }
 
@@ -83,7 +83,8 @@ fn changed(old: &AutoReplyRule, changes: &Object, names_html: bool) -> Result<Au
 }
 
 fn update(context: &mut Context, patch: Object) -> Result<Object, Error> {
-    let account = context.user.account;
+    let account = context.at.account;
+    let actor = Actor::Account(context.user.account);
     let origin = context.user.command_origin();
     let old = current(context.mail(), account);
     let mut expected = render(&old);
@@ -103,9 +104,7 @@ fn update(context: &mut Context, patch: Object) -> Result<Object, Error> {
         return Ok(others);
     }
     let change = Change::SetResponder { account, name: NAME.to_owned(), responder: Some(Box::new(new)) };
-    match context
-        .wait(|mail| async move { mail.peers().change(Actor::Account(account), origin, change).await })?
-    {
+    match context.wait(|mail| async move { mail.peers().change(actor, origin, change).await })? {
         Ok(_) => Ok(others),
         Err(estafette_node::Error::Refused(Refusal::InvalidText { field })) => {
             let property = if field == "subject" { "subject" } else { body };
@@ -121,7 +120,7 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
     let set = Set::parse(&mut arguments)?;
     arguments.finish()?;
     context.directory_barrier()?;
-    let old = state(context.mail(), context.user.account);
+    let old = state(context.mail(), context.at.account);
     set.require_state(&old)?;
     let mut response = SetResponse::default();
     let singleton = || Error::new("singleton", "an account has exactly one vacation response");
@@ -132,5 +131,5 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
     for id in set.destroy {
         response.destroy(&id, Err(if id == ID { singleton() } else { Error::not_found() }))?;
     }
-    Ok(response.finish(&old, &state(context.mail(), context.user.account)))
+    Ok(response.finish(&old, &state(context.mail(), context.at.account)))
 }

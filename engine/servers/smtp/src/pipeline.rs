@@ -184,8 +184,9 @@ impl Pipeline<'_> {
         if let Some((key, content)) = &retriable {
             Box::pin(self.note_attempt(*key, content, earlier, &recipients, &delivered)).await;
         }
-        if let Some(team) = self.team().filter(|_| delivered.outcomes.iter().all(Outcome::is_done)) {
-            self.inbound.mail.file_sent(team, delivered.first.0, self.unfiltered(&content)).await;
+        if let Some((team, member)) = self.team().filter(|_| delivered.outcomes.iter().all(Outcome::is_done))
+        {
+            self.inbound.mail.file_sent(team, member, delivered.first.0, self.unfiltered(&content)).await;
         }
         self.record(Completed {
             admission,

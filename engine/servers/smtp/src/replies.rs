@@ -36,6 +36,7 @@ pub(crate) fn of_problem(problem: &Problem) -> Reply {
         Problem::OverQuota => over_quota(),
         Problem::MailboxFull => Reply::new(452, (4, 2, 2), "Mailbox full, try again later"),
         Problem::SendingLimit => Reply::new(450, (4, 4, 5), "Forwarding limit exceeded, try again later"),
+        Problem::JournalFull => Reply::new(452, (4, 3, 1), "The mail cannot be archived, try again later"),
         Problem::DiskFull => disk_full(),
         Problem::Fault(error) => {
             match error.is_fatal() {

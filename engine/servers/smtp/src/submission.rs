@@ -91,11 +91,11 @@ impl Pipeline<'_> {
         Ok(())
     }
 
-    /// The team in whose Sent folder a message belongs that a member submits by SMTP. Other ways of
-    /// sending decide that themselves.
-    pub(crate) fn team(&self) -> Option<AccountId> {
+    /// The team in whose Sent folder a message belongs that a member submits by SMTP, and that member.
+    /// Other ways of sending decide that themselves.
+    pub(crate) fn team(&self) -> Option<(AccountId, AccountId)> {
         let member = self.client.identity.as_ref().filter(|_| self.channel == Channel::Smtp)?;
-        self.inbound.mail.team_of(member.account, &self.envelope.reverse_path)
+        Some((self.inbound.mail.team_of(member.account, &self.envelope.reverse_path)?, member.account))
     }
 
     /// The envelope sender, which MAIL has checked, or else the account's primary address.

@@ -3,7 +3,7 @@
 use crate::fold;
 use crate::table::{Entry, Key, Term};
 use estafette_directory::{Account, Alias, Directory, HostedDomain, PlanId};
-pub use estafette_model::AccountState;
+pub use estafette_model::{AccountKind, AccountState};
 use estafette_types::DomainId;
 
 /// The share of its quota from which a mailbox is nearly full.
@@ -101,6 +101,7 @@ pub(crate) struct AccountEntry {
     /// The username, the person's name, and each local part followed by `@`.
     text: Box<str>,
     quota_bytes: Option<u64>,
+    kind: AccountKind,
     has_mailbox: bool,
     disabled: bool,
     locked: bool,
@@ -118,6 +119,7 @@ impl AccountEntry {
             address: address.unwrap_or_default().into(),
             text: lines(names.into_iter().chain(locals)),
             quota_bytes: account.quota_bytes,
+            kind: account.kind(),
             has_mailbox: account.services.mailbox,
             disabled: account.disabled,
             locked: account.locked,
@@ -185,6 +187,7 @@ impl Entry for AccountEntry {
             .into_iter()
             .flatten()
             .map(Term::State)
+            .chain([Term::Kind(self.kind)])
             .chain(self.domain.map(|id| Term::Domain(id.0)))
             .collect()
     }

@@ -1,8 +1,8 @@
 //! Keeps the three tables in step with the directory, and answers queries.
 
 use crate::entries::{
-    AccountEntry, AccountSort, AccountState, Activity, AliasEntry, AliasSort, DomainEntry, DomainSort,
-    DomainUsage, NAME_START,
+    AccountEntry, AccountKind, AccountSort, AccountState, Activity, AliasEntry, AliasSort, DomainEntry,
+    DomainSort, DomainUsage, NAME_START,
 };
 use crate::fold;
 use crate::table::{Candidates, Found, Query, Table, Term};
@@ -168,7 +168,7 @@ impl Index {
         self.usage.get(&domain).copied().unwrap_or_default()
     }
 
-    /// Finds the accounts of `domains`, and the account `own`, that are in `state`.
+    /// Finds the accounts of `domains`, and the account `own`, that are in `state` and of `kind`.
     ///
     /// A search examines the username, the person's name and the local parts. A search with `@`
     /// looks for a local part that ends with its left side, in a domain whose name or domain alias
@@ -179,6 +179,7 @@ impl Index {
         domains: Domains<'_>,
         own: Option<AccountId>,
         state: Option<AccountState>,
+        kind: Option<AccountKind>,
     ) -> Found {
         let mut candidates = Candidates::default();
         if let Some(domains) = domains {
@@ -186,6 +187,9 @@ impl Index {
         }
         if let Some(state) = state {
             candidates.restrict(self.accounts.any_of([Term::State(state)], []));
+        }
+        if let Some(kind) = kind {
+            candidates.restrict(self.accounts.any_of([Term::Kind(kind)], []));
         }
         let mut needle = fold(query.search.trim());
         if let Some(at) = needle.rfind('@').filter(|at| at + 1 < needle.len()) {

@@ -4,7 +4,7 @@
 //! sorted directly. Otherwise the order is walked from the cursor, testing one bit for each entry,
 //! until the page is full.
 
-use crate::entries::AccountState;
+use crate::entries::{AccountKind, AccountState};
 use crate::slots::{Bitmap, Postings, Slot, insert_sorted, remove_sorted};
 use foldhash::fast::RandomState;
 use std::collections::BTreeMap;
@@ -26,6 +26,7 @@ pub(crate) enum Term {
     Domain(u64),
     Plan(u32),
     State(AccountState),
+    Kind(AccountKind),
 }
 
 /// A sort key: a number, and then a text. One of them is usually constant.

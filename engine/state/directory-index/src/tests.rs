@@ -200,7 +200,7 @@ impl World {
                 && self.account_matches(account, &probe.needle())
         });
         let scanned = scanned.map(|account| (self.account_key(account, query.sort), account.id.0)).collect();
-        compare(query, scanned, |query| self.index.accounts(query, domains, own, state));
+        compare(query, scanned, |query| self.index.accounts(query, domains, own, state, None));
     }
 
     fn compare_aliases(&self, probe: &Probe, domains: Option<&BTreeSet<DomainId>>) {
@@ -351,7 +351,7 @@ fn lists_come_in_pages() {
     let world = World::new(5);
     let accounts = |search: &str, after, limit| {
         let query = Query { search: search.into(), after, ..Query::first(AccountSort::Created, limit) };
-        world.index.accounts(&query, None, None, None)
+        world.index.accounts(&query, None, None, None, None)
     };
     let first = accounts("user", None, 2);
     let username = |id: &u64| world.directory.account(AccountId(*id)).unwrap().username.as_str();
@@ -375,14 +375,14 @@ fn lists_come_in_pages() {
 fn a_cursor_outlives_its_entry() {
     let mut world = World::new(4);
     let mut query = Query { search: "user".into(), ..Query::first(AccountSort::Address, 4) };
-    let all = world.index.accounts(&query, None, None, None).ids;
+    let all = world.index.accounts(&query, None, None, None, None).ids;
     query.limit = 2;
-    query.after = world.index.accounts(&query, None, None, None).next;
+    query.after = world.index.accounts(&query, None, None, None, None).next;
     for id in &all[..2] {
         assert!(world.apply(Change::DeleteAccount { account: AccountId(*id) }));
     }
     world.catch_up();
-    assert_eq!(world.index.accounts(&query, None, None, None).ids, all[2..]);
+    assert_eq!(world.index.accounts(&query, None, None, None, None).ids, all[2..]);
 }
 
 #[test]

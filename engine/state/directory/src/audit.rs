@@ -81,6 +81,8 @@ pub struct AuditQuery {
     pub actor: String,
     /// Omits the entries of this actor.
     pub not_by: Option<AccountId>,
+    /// Omits the entries about the legal hold of the account with this username.
+    pub reader: String,
     /// An action, or its first components such as `account`.
     pub action: String,
     /// Part of the object's name, in lower case.
@@ -96,7 +98,10 @@ impl AuditQuery {
         let has = |text: &String| estafette_fold::contains(text, &self.search);
         let values = entry.fields.iter().flat_map(|field| field.before.iter().chain(&field.after));
         let action = entry.action.strip_prefix(&self.action);
-        (self.actor.is_empty() || self.actor == entry.actor)
+        let is_secret =
+            entry.object == self.reader && entry.action.starts_with(crate::LegalHoldChange::CODE_PREFIX);
+        !is_secret
+            && (self.actor.is_empty() || self.actor == entry.actor)
             && (self.not_by.is_none() || self.not_by != entry.actor_account)
             && (self.action.is_empty() || action.is_some_and(|rest| rest.is_empty() || rest.starts_with('.')))
             && estafette_fold::contains(&entry.object, &self.object)

@@ -537,6 +537,12 @@ pub enum Change {
     #[n(82)] Restore(#[n(0)] crate::RestoreChange),
     /// Rotates the data key. Only operators may.
     #[n(83)] DataKey(#[n(0)] crate::DataKeyChange),
+    /// Replaces the retention rules of a customer, a domain or an account.
+    #[n(88)] SetRetention(#[n(0)] crate::Owner, #[n(1)] Vec<estafette_model::RetentionRule>),
+    /// Creates a team mailbox or a room, or changes the kind or the members of an account.
+    #[n(84)] Team(#[n(0)] crate::TeamChange),
+    /// Places, lifts or uses the legal hold of an account.
+    #[n(90)] LegalHold(#[n(0)] AccountId, #[n(1)] crate::LegalHoldChange),
 }
 
 /// The arguments of [`Change::InitCluster`].

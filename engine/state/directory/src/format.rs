@@ -1,5 +1,6 @@
 //! The cluster format of each command. The directory refuses a command whose format is not active.
 
+use crate::account::kind::TeamChange;
 use crate::domain::claims::ClaimChange;
 use crate::ldap::LdapChange;
 use crate::lists::ListChange;
@@ -24,7 +25,7 @@ cluster_formats!(Change {
         ChangeCustomerLimits, HoldMailing, ConfirmMailing, SetCustomerPool, Branding,
     ],
     FORMAT_REBALANCING: [SetRebalancing],
-    FORMAT_V0_2: [SharedSettings, PublishDns, RememberRepository, Restore, DataKey],
+    FORMAT_V0_2: [SetRetention, SharedSettings, PublishDns, RememberRepository, Restore, DataKey, LegalHold],
 } nested {
     Ldap: 1, ChangeNode: change, Dkim: change, Srs: 0, Certificate: 0, Hosting: 0, Credential: 0, Owner: change,
     SignIn: change, Permissions: 0, ImapImport: change, Customer: 0, Role: 0, Erasure: 1, Migration: 0,
@@ -33,6 +34,7 @@ cluster_formats!(Change {
     ColdTier: 0,
     Claim: 0,
     List: 0,
+    Team: 0,
     Shard: 1,
 });
 
@@ -120,6 +122,8 @@ cluster_formats!(HostingChange {
         HandOver,
         SetRestrictions,
     ],
+    FORMAT_V0_2: [Journal, Translation],
+    FORMAT_V0_2: [Signature],
 });
 
 cluster_formats!(ImapImportChange { FORMAT_FIRST: [Start, SetPaused, Cancel, Report, Wait] });
@@ -156,5 +160,7 @@ cluster_formats!(ShardChange { FORMAT_V0_2: [SetAvailable, BeginRebuild, EndRebu
 cluster_formats!(SignInChange {
     FORMAT_FIRST: [CreateToken, RevokeToken, Link, Unlink, SetSharedPassword, SetSingleSession],
 });
+
+cluster_formats!(TeamChange { FORMAT_V0_2: [Create, Update] });
 
 cluster_formats!(SrsChange { FORMAT_FIRST: [Initialize, AddSecrets, RemoveOldSecrets, Update] });

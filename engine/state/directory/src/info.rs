@@ -146,6 +146,11 @@ impl Directory {
         })
     }
 
+    /// The number of a domain's aliases, not counting the default addresses.
+    pub fn alias_count(&self, id: DomainId) -> u64 {
+        self.domains.get(&id).map_or(0, |entry| entry.usage.aliases)
+    }
+
     /// Summarizes an account.
     pub fn account_info(&self, account: &Account) -> AccountInfo {
         let domain = account.domain.and_then(|id| self.domain(id)).map(|d| &d.name);
@@ -166,6 +171,8 @@ impl Directory {
             domain: domain.map(ToString::to_string),
             addresses: addresses.collect(),
             real_name: account.real_name.to_string(),
+            kind: account.kind(),
+            team_members: self.member_addresses(account),
             quota_bytes: account.quota_bytes,
             role: account.role,
             services: account.services,

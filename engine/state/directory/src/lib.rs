@@ -43,6 +43,7 @@ mod hosting;
 mod image;
 mod info;
 mod ldap;
+mod legal_hold;
 mod lists;
 mod login;
 mod lookup;
@@ -68,6 +69,7 @@ pub use account::imap_import::{
     FolderMapping, FolderProgress, FolderRules, ImapImport, ImapImportChange, ImapImportState, ImapProgress,
     ImapSecurity, ImapSource, SealedPassword,
 };
+pub use account::kind::{AccountKind, TEAM_MEMBERS_MAX, TeamChange, TeamRefusal};
 pub use account::owner::{
     DISPOSABLE_MAX, Disposable, DisposableFields, OwnerChange, OwnerRefusal, Preferences, SieveHistory,
     Theme, WebmailPreferences,
@@ -112,8 +114,11 @@ pub use estafette_record::format::{
 pub use hosting::branding::{
     Brand, Branding, BrandingChange, BrandingRefusal, ImageFile, LOGO_MAX_BYTES, Logo, ServiceAddress,
 };
+pub use hosting::journaling::{Archive, DomainJournal, JournalChange, JournalRefusal, JournalScope};
+pub use hosting::signature::{SIGNATURE_MAX_BYTES, SignatureTemplate};
 pub use hosting::{
-    DeletedAccount, DeletedDomain, DeletionNote, HostService, HostingChange, ServiceMail, WorkingHost,
+    DeletedAccount, DeletedDomain, DeletionNote, HostService, HostingChange, ServiceMail,
+    TRANSLATION_MAX_BYTES, Translation, WorkingHost,
 };
 pub use image::readable::DumpedRow;
 pub use image::{InstallStep, RestoreError, RestorePlan, RestoreRequest, StagedAccount, awaits_data_row};
@@ -125,6 +130,7 @@ pub use ldap::{
     LdapAliasKind, LdapChange, LdapEntry, LdapId, LdapLink, LdapListing, LdapPlan, LdapRefusal, LdapSource,
     LdapStep, LdapUser, plan_ldap_sync,
 };
+pub use legal_hold::{LegalHold, LegalHoldChange, LegalHoldRecord, LegalHoldRefusal};
 pub use lists::gate::Poster;
 pub use lists::{ALLOWED_SENDERS_MAX, AddressRefusal, AllowedSender, GroupPolicy, ListChange, Writers};
 pub use login::announcements::{Announcements, SecurityEvent};

@@ -136,6 +136,7 @@ fn changed_account(change: &Change) -> Option<AccountId> {
         | Change::Owner { account, .. }
         | Change::SignIn { account, .. }
         | Change::ImapImport { account, .. }
+        | Change::LegalHold(account, _)
         | Change::ChangeMembers { group: account, .. }
         | Change::Credential(
             CredentialChange::Account(account, _)

@@ -235,6 +235,8 @@ pub struct Account {
     #[n(15)] pub password_ms: u64,
     /// What ends the logins and links from before it; `None` if the account was never cut off.
     #[n(16)] pub cut_off: Option<crate::CutOff>,
+    /// The kind of an account without a login; `None` for a person. Readers use [`Account::kind`].
+    #[n(17)] pub shared_kind: Option<crate::AccountKind>,
 }
 
 impl Account {

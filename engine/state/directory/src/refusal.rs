@@ -430,12 +430,21 @@ pub enum Refusal {
     /// A feature is switched off, or is not in the plan.
     #[error(transparent)]
     #[n(63)] Feature(#[n(0)] crate::FeatureRefusal),
+    /// A change conflicts with a journal.
+    #[error(transparent)]
+    #[n(95)] Journal(#[n(0)] crate::JournalRefusal),
     /// A field of a branding is invalid.
     #[error(transparent)]
     #[n(70)] Branding(#[n(0)] crate::BrandingRefusal),
     /// The change would exceed a budget of bytes in the directory.
     #[error(transparent)]
     #[n(80)] Budget(#[n(0)] crate::BudgetRefusal),
+    /// A legal hold forbids the change, or the change needs one.
+    #[error(transparent)]
+    #[n(90)] LegalHold(#[n(0)] crate::LegalHoldRefusal),
+    /// A refusal that concerns a team mailbox or a room.
+    #[error(transparent)]
+    #[n(85)] Team(#[n(0)] crate::TeamRefusal),
 }
 
 fn advice(suggestion: Option<&str>) -> String {
@@ -487,11 +496,14 @@ impl Refusal {
             Refusal::Credential(refusal) => refusal.code(),
             Refusal::Customer(refusal) => refusal.code(),
             Refusal::Budget(refusal) => refusal.code(),
+            Refusal::LegalHold(refusal) => refusal.code(),
             Refusal::Role(refusal) => refusal.code(),
+            Refusal::Team(refusal) => refusal.code(),
             Refusal::Migration(refusal) => refusal.code(),
             Refusal::Ldap(refusal) => refusal.code(),
             Refusal::OpenId(refusal) => refusal.code(),
             Refusal::Feature(refusal) => refusal.code(),
+            Refusal::Journal(refusal) => refusal.code(),
             Refusal::Branding(refusal) => refusal.code(),
             Refusal::NotAllowed => "not-allowed",
             Refusal::Denied(denial) => denial.code(),
@@ -535,6 +547,7 @@ impl Refusal {
                 | Refusal::UnknownAccount
                 | Refusal::UnknownAlias
                 | Refusal::UnknownWebhook
+                | Refusal::LegalHold(crate::LegalHoldRefusal::NotInForce)
                 | Refusal::Migration(crate::MigrationRefusal::UnknownServer)
                 | Refusal::UnknownResponder { .. }
                 | Refusal::UnknownGrant { .. }

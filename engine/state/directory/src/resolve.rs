@@ -581,11 +581,11 @@ impl<'a> Walk<'a> {
         Ok(())
     }
 
-    /// Expands to every account of the domain except groups.
+    /// Expands to the persons of the domain.
     fn everyone(&mut self, domain: DomainId) -> Result<(), TooMany> {
         let Some(entry) = self.overlay.directory.domains.get(&domain) else { return Ok(()) };
         for id in &entry.accounts {
-            if self.overlay.account(*id).is_some_and(|account| !account.services.group) {
+            if self.overlay.account(*id).is_some_and(|account| account.counts_as_everyone()) {
                 self.node(Node::Account(*id), Name::default())?;
             }
         }

@@ -407,6 +407,23 @@ pub enum Action {
     },
     /// Records a result of the extraction of text from files. → [`Response::Done`].
     #[n(34)] Extraction(#[n(0)] crate::extracted::ExtractionAction),
+    /// Applies a revision of the account's legal hold, unless a later one has come first. →
+    /// [`Response::LegalHold`].
+    #[n(40)] LegalHold {
+        /// The revision of the directory's record.
+        #[n(0)] revision: u64,
+        /// False if the legal hold is lifted.
+        #[n(1)] is_in_force: bool,
+    },
+    /// Records who has sent an email, unless that is known or the email is gone. → [`Response::Done`].
+    #[n(44)] RecordSentBy {
+        /// The email.
+        #[n(0)] email: estafette_types::EmailId,
+        /// Its message, which is the one that was sent.
+        #[n(1)] blob: BlobHash,
+        /// The person.
+        #[n(2)] by: crate::SentBy,
+    },
 }
 
 estafette_record::cluster_formats!(Action {
@@ -416,7 +433,7 @@ estafette_record::cluster_formats!(Action {
         ClaimRecent, RecordSignIns, Replace, SetAnnotations, Edit, RecordDuplicates, Documents, History,
         Mirror, Revive,
     ],
-    FORMAT_V0_2: [RecordSenders],
+    FORMAT_V0_2: [RecordSenders, LegalHold, RecordSentBy],
 } nested { Cold: 0, Extraction: 0 });
 
 /// Identifies one auto-reply. All fields are hashes.
@@ -476,6 +493,8 @@ impl Action {
                 | Action::RecordSignIns { .. }
                 | Action::RecordDuplicates { .. }
                 | Action::RecordSenders { .. }
+                | Action::LegalHold { .. }
+                | Action::RecordSentBy { .. }
                 | Action::Cold(_)
                 | Action::Extraction(_)
         )
@@ -485,6 +504,8 @@ impl Action {
     pub fn depends_on_format(&self) -> bool {
         let has_files = |message: &NewMessage| message.has_files.is_some();
         match self {
+            // An existing mailbox may get the special use, which restarts its retention time.
+            Action::Deliver { target: Target::Use(_), .. } => true,
             Action::Deliver { message, .. } => has_files(message),
             Action::Append { messages, .. } => messages.iter().any(has_files),
             Action::Import { messages, .. } => messages.iter().any(|(_, message)| has_files(message)),
@@ -526,7 +547,8 @@ impl Action {
             Action::Install { .. } => true,
             // The fence rejects a second `Place`, and the proposer then reads the rows again.
             Action::Cold(_) => true,
-            Action::Extraction(_) => true,
+            Action::Extraction(_) | Action::RecordSentBy { .. } => true,
+            Action::LegalHold { .. } => true,
             // A retry claims nothing. That costs at most an advisory flag, whereas a request ID would
             // store a row for every new message.
             Action::ClaimRecent { .. } => true,
@@ -648,6 +670,8 @@ pub enum Response {
     #[n(15)] History(#[n(0)] HistoryOutcome),
     /// A step of copying a folder was applied.
     #[n(16)] Mirrored(#[n(0)] Box<crate::Mirrored>),
+    /// The state of the legal hold after the command.
+    #[n(20)] LegalHold(#[n(0)] crate::LegalHoldState),
 }
 
 /// The result for one message of an import.

@@ -26,6 +26,8 @@ pub enum Content {
     DeletedMail,
     /// The earlier versions of contacts and events.
     PastDocuments,
+    /// What only a legal hold keeps. The owner never gets it.
+    Preserved,
 }
 
 impl Content {
@@ -46,9 +48,12 @@ impl Content {
             Kind::Senders => Some(Content::Senders),
             Kind::DeletedEmail => Some(Content::DeletedMail),
             Kind::PastDocument => Some(Content::PastDocuments),
+            Kind::PreservedEmail | Kind::PreservedDocument | Kind::PreservedName => Some(Content::Preserved),
+            // It is no part of a message, so no file of mail has a place for it.
+            Kind::SentBy => None,
             // Counters and indexes.
             Kind::Account | Kind::Block | Kind::Deleted | Kind::Received | Kind::Copies => None,
-            Kind::Thread | Kind::Link | Kind::History | Kind::Purging => None,
+            Kind::Thread | Kind::Link | Kind::History | Kind::LegalHold | Kind::Purging => None,
             Kind::ColdState | Kind::ColdHash | Kind::ColdSummary => None,
             // What is derived from the mail.
             Kind::PendingFiles | Kind::FileTexts | Kind::Extraction => None,

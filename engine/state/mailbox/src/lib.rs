@@ -14,6 +14,7 @@
 //! - An email keeps its ID and its thread in every mailbox that it is copied or moved to. Every
 //!   change of mail appears in the account's change log, in the same write ([`AccountView`]).
 //! - A command with a [`Retention`] keeps what it deletes or overwrites in the [`History`].
+//! - While a legal hold is in force, no command on a live account erases an email or a document.
 //! - A delivery writes a few small rows, regardless of the mailbox size. A command on many messages
 //!   reads and writes pages of them.
 //!
@@ -36,6 +37,7 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod age;
 mod apply;
 pub mod backup;
 mod block;
@@ -54,6 +56,7 @@ pub mod extracted;
 mod flags;
 mod history;
 mod key;
+mod legal_hold;
 mod links;
 mod log;
 mod lookup;
@@ -67,6 +70,7 @@ mod pages;
 pub mod read;
 mod rows;
 mod senders;
+mod sent_by;
 mod sign_ins;
 mod structure;
 mod tables;
@@ -75,6 +79,7 @@ mod uid_maps;
 mod view;
 mod watch;
 
+pub use age::Overdue;
 pub use apply::{EXPUNGE_ROWS_MAX, apply};
 pub use cache::{Delta, Derived, MailboxCache};
 pub use check::{PROBLEMS_MAX, Problem, Report, check, recount};
@@ -105,6 +110,7 @@ pub use history::{
     PastDocument, PastMailbox, PastMessage, Retention, Source, rewind,
 };
 pub use key::{AccountRef, MailboxRef, shard_range};
+pub use legal_hold::{LegalHoldState, Whereabouts};
 pub use log::{CHANGE_RETENTION_MS, CHANGES_MAX, Change, DataType, Event, Logged, States};
 pub use lookup::Lookup;
 pub use maildrops::{MAILDROPS_BYTES, Maildrop, Maildrops};
@@ -124,6 +130,7 @@ pub use senders::{
     KnownSender, Newcomer, SENDER_CHANGES_MAX, SenderChange, SenderDecision, SenderEvent, SenderRecord,
     known_senders, sender_record,
 };
+pub use sent_by::{SentBy, sent_by};
 pub use sign_ins::{SIGN_INS_MAX, SignIn, SignInAttempt, SignInHistory, SignInProtocol, SignInResult};
 pub use structure::{STRUCTURES_BYTES, Structures};
 pub use transfer::{Batch, Transfer};

@@ -349,6 +349,10 @@ pub struct MailboxRow {
     pub totals: Totals,
     /// The newest messages, which the UID blocks do not list yet: the first UID and that after the last.
     pub last_run: (Uid, Uid),
+    /// When it last got another name, parent or special use while it had messages, in ms since 1970; 0 if
+    /// never. For retention, its messages have arrived no earlier. It is 0 before the cluster format of
+    /// version 0.2 is active.
+    pub renamed_ms: u64,
 }
 
 impl MailboxRow {
@@ -371,6 +375,7 @@ impl MailboxRow {
             sort_order: 0,
             totals: Totals::default(),
             last_run: (Uid::MIN, Uid::MIN),
+            renamed_ms: 0,
         }
     }
 
@@ -381,7 +386,7 @@ impl MailboxRow {
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        Writer::new(4)
+        let row = Writer::new(4)
             .number(self.uid_validity.0.get())
             .number(self.uid_next.value())
             .number(self.highest_modseq.0)
@@ -401,8 +406,8 @@ impl MailboxRow {
             .number(self.totals.threads)
             .number(self.totals.unread_threads)
             .number(self.last_run.0.value())
-            .number(self.last_run.1.value())
-            .done()
+            .number(self.last_run.1.value());
+        if self.renamed_ms == 0 { row.done() } else { row.number(self.renamed_ms).done() }
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<MailboxRow> {
@@ -429,6 +434,11 @@ impl MailboxRow {
                 unread_threads: reader.short()?,
             },
             last_run: (Uid::new(reader.short()?)?, Uid::new(reader.short()?)?),
+            renamed_ms: if reader.is_at_end() {
+                0
+            } else {
+                reader.number().filter(|time_ms| *time_ms > 0)?
+            },
         };
         reader.end(row)
     }
@@ -665,12 +675,16 @@ mod tests {
             sort_order: 12,
             totals: Totals { emails: 13, unread_emails: 14, threads: 15, unread_threads: 16 },
             last_run: (Uid::MIN, Uid::new(2).unwrap()),
+            renamed_ms: 0,
         };
         let bytes = [4, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 2, 1, 12, 13, 14, 15, 16, 1, 2];
         assert_eq!(mailbox.encode(), bytes);
         assert_eq!(MailboxRow::decode(&bytes), Some(mailbox));
         assert_eq!(MailboxRow::decode(&bytes[..18]), None);
         assert_eq!(MailboxRow::decode(&[&bytes[..], &[0]].concat()), None);
+        let renamed = MailboxRow { renamed_ms: 17, ..mailbox };
+        assert_eq!(renamed.encode(), [&bytes[..], &[17]].concat());
+        assert_eq!(MailboxRow::decode(&renamed.encode()), Some(renamed));
     }
 
     #[test]

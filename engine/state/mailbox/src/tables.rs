@@ -116,6 +116,8 @@ tables! {
         25 Senders: "history of senders", blob: None;
         /// The email ID down to which the text of old mail's files has been extracted.
         36 Extraction: "extraction state", blob: None;
+        /// Email ID → the person who has sent it for the account.
+        44 SentBy: "sender of an email", blob: None;
     }
     Mailbox {
         /// Counters of a mailbox.
@@ -150,7 +152,7 @@ tables! {
         30 ColdSummary: "summary", blob: None;
         /// A page of emails with their copies.
         31 Copies: "email copies", blob: None;
-        /// The content of an email that has a copy or is kept by the history.
+        /// The content of an email that has a copy, or is kept by the history or a legal hold.
         32 Email: "email", blob: Some(EMAIL);
         /// A page of the threads that have had several emails.
         33 Thread: "thread", blob: None;
@@ -170,6 +172,14 @@ tables! {
         51 DeletedEmail: "deleted email", blob: None;
         /// Sequence number and chunk → the content of an overwritten or deleted document.
         52 PastDocument: "document version", blob: None;
+        /// The state of the legal hold.
+        53 LegalHold: "legal hold", blob: None;
+        /// ID → a deleted email that only the legal hold keeps.
+        54 PreservedEmail: "preserved email", blob: None;
+        /// Sequence number → a version of a document that only the legal hold keeps.
+        55 PreservedDocument: "preserved document", blob: None;
+        /// Mailbox → the last of its former names that has left the history during a legal hold.
+        56 PreservedName: "preserved mailbox name", blob: None;
     }
 }
 

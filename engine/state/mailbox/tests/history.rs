@@ -55,7 +55,7 @@ impl Node {
     fn new(max_bytes: u64, max_records: u64) -> Node {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
-        let retention = Retention { keep_ms: DAY_MS, max_bytes, max_records };
+        let retention = Retention { keep_ms: DAY_MS, max_bytes, max_records, legal_hold: None };
         Node { store, time_ms: 1_790_000_000_000, retention, _dir: dir }
     }
 

@@ -20,7 +20,8 @@ const TWO: AccountRef = AccountRef { shard: ShardId(2), account: ACCOUNT };
 const INBOX: MailboxId = MailboxId(1);
 const OF: ShardMoveId = ShardMoveId(10);
 /// Small enough that the history loses records during a shard move.
-const RETENTION: Retention = Retention { keep_ms: 30_000, max_bytes: 1500, max_records: 40 };
+const RETENTION: Retention =
+    Retention { keep_ms: 30_000, max_bytes: 1500, max_records: 40, legal_hold: None };
 const DONE: Response = Response::Done;
 
 struct Node {

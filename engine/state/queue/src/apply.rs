@@ -10,7 +10,7 @@
 
 use super::command::{AttemptResult, Command, Response};
 use super::read::{self, Counters, LeaseRow};
-use super::{Cause, Change, Entry, EntryId, LastReply, Retry, Transcript, edit, key, waiting};
+use super::{Cause, Change, Entry, EntryId, LastReply, Retry, Transcript, backlog, edit, key, waiting};
 use crate::Error;
 use bytes::Bytes;
 use estafette_raft::Context;
@@ -278,6 +278,7 @@ impl Work<'_> {
         recipients: Vec<u32>,
     ) -> Result<(), Error> {
         after.normalize();
+        backlog::update(self.tx, self.shard, before.as_ref(), &after)?;
         let old = before.as_ref().map(Entry::lanes).unwrap_or_default();
         let new = after.lanes();
         for (lane, time_ms) in old.iter().filter(|(lane, time_ms)| new.get(lane) != Some(time_ms)) {

@@ -9,8 +9,9 @@ use super::waiting::Totals;
 use super::{Entry, Transcript};
 use crate::Error;
 use estafette_mailbox::{HexKey, Problem};
+use estafette_model::JournalBacklog;
 use estafette_storage::{BlobHash, Direction, Family, Read};
-use estafette_types::{AccountId, ShardId};
+use estafette_types::{AccountId, DomainId, ShardId};
 use std::collections::BTreeMap;
 
 /// The maximum number of problems that a report lists.
@@ -56,6 +57,7 @@ pub fn check<R: Read + ?Sized>(
     let mut stored = Counters::default();
     let mut counted = Counters::default();
     let mut waiting = WaitingCopies::default();
+    let mut backlogs = Backlogs::default();
     let entry = |id| -> Result<Option<Entry>, Error> {
         Ok(rows.read(Family::Queue, &key::entry(shard, id))?.and_then(|value| Entry::decode(&value)))
     };
@@ -76,6 +78,7 @@ pub fn check<R: Read + ?Sized>(
                     reference(entry.body, entry.size);
                     counted.add(Some(&entry));
                     waiting.count(&entry);
+                    backlogs.count(&entry);
                     for (lane, time_ms) in entry.lanes() {
                         if rows.read(Family::Queue, &key::due(shard, &lane, time_ms, id))?.is_none() {
                             report.problem(&row.key, "queue entry has no due row");
@@ -97,6 +100,7 @@ pub fn check<R: Read + ?Sized>(
                 empty(&mut report, &row.key, &row.value);
             }
             Some(Parsed::Waiting(account)) => waiting.read(account, &row.value),
+            Some(Parsed::Backlog(domain)) => backlogs.read(domain, &row.value),
             Some(Parsed::Lease(id)) => {
                 if LeaseRow::decode(&row.value).is_none() {
                     report.problem(&row.key, "damaged lease row");
@@ -118,6 +122,7 @@ pub fn check<R: Read + ?Sized>(
         report.problem(&key::counters(shard), what);
     }
     waiting.compare(shard, &mut report);
+    backlogs.compare(shard, &mut report);
     report.entries = counted.entries;
     report.recipients = counted.recipients;
     report.bytes = counted.bytes;
@@ -144,6 +149,32 @@ impl WaitingCopies {
             if stored != Some(counted) {
                 let what = format!("mismatch of waiting copies: stored {stored:?}, counted {counted:?}");
                 report.problem(&key::waiting(shard, account), what);
+            }
+        }
+    }
+}
+
+/// For each domain, the totals of its journal reports as counted, and as stored.
+#[derive(Default)]
+struct Backlogs(BTreeMap<DomainId, (JournalBacklog, Option<JournalBacklog>)>);
+
+impl Backlogs {
+    fn count(&mut self, entry: &Entry) {
+        if let Some(domain) = entry.journal_domain() {
+            self.0.entry(domain).or_default().0.add(entry.backlog());
+        }
+    }
+
+    fn read(&mut self, domain: DomainId, row: &[u8]) {
+        self.0.entry(domain).or_default().1 = estafette_record::decode(row).ok();
+    }
+
+    fn compare(self, shard: ShardId, report: &mut Report) {
+        let numbers = |totals: &JournalBacklog| (totals.reports, totals.bytes, totals.delayed);
+        for (domain, (counted, stored)) in self.0 {
+            if stored.as_ref().map(numbers) != Some(numbers(&counted)) {
+                let what = format!("mismatch of journal reports: stored {stored:?}, counted {counted:?}");
+                report.problem(&key::backlog(shard, domain), what);
             }
         }
     }

@@ -1,7 +1,7 @@
 //! The scheduling state of a queue entry, and what operators have decided about it.
 
 use crate::{DsnKind, Entry, LocalAction, RelayedCopy};
-pub use estafette_model::{Hold, Transcript};
+pub use estafette_model::{Hold, JournalReport, Transcript};
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, DomainId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,6 +36,8 @@ pub struct Control {
     /// For a DSN or a notice, the domain in whose customer's share of the outgoing connections it counts.
     /// It is set only from cluster format 4 on.
     #[n(11)] pub charged_to: Option<DomainId>,
+    /// Set for a journal report, which has one recipient. No journal exists before cluster format 4.
+    #[n(12)] pub journal: Option<JournalReport>,
 }
 
 /// The account or the domain against whose limits a forwarded recipient counts.

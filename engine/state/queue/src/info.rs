@@ -37,6 +37,7 @@ impl Entry {
             submitter: self.author().map(|account| account.0),
             username: None,
             transcripts: Vec::new(),
+            journal: self.control.journal,
             size: self.size,
             created_ms: self.created_ms,
             attempts: self.attempts,

@@ -3,7 +3,7 @@
 use super::{Destination, EntryId, Lane};
 use estafette_record::{decode_prefix, encode};
 use estafette_storage::{Key, prefix_range};
-use estafette_types::{AccountId, Domain, ShardId};
+use estafette_types::{AccountId, Domain, DomainId, ShardId};
 use std::ops::Range;
 
 /// Kinds of rows. Numbers are on disk: never change or reuse one.
@@ -24,6 +24,8 @@ pub(crate) enum Kind {
     Transcript = 7,
     /// `account (u64)` → the totals of the copies that wait for its mailbox.
     Waiting = 8,
+    /// `domain (u64)` → the totals of the reports of its journal.
+    Backlog = 9,
 }
 
 impl Kind {
@@ -36,6 +38,7 @@ impl Kind {
             Kind::Known => "deduplication",
             Kind::Lease => "lease",
             Kind::Waiting => "waiting copies",
+            Kind::Backlog => "journal backlog",
         }
     }
 }
@@ -136,6 +139,10 @@ pub(crate) fn waiting(shard: ShardId, account: AccountId) -> Vec<u8> {
     start(shard, Kind::Waiting).u64(account.0).build()
 }
 
+pub(crate) fn backlog(shard: ShardId, domain: DomainId) -> Vec<u8> {
+    start(shard, Kind::Backlog).u64(domain.0).build()
+}
+
 /// A decoded key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Parsed {
@@ -146,6 +153,7 @@ pub(crate) enum Parsed {
     Known { period: u32 },
     Lease(EntryId),
     Waiting(AccountId),
+    Backlog(DomainId),
 }
 
 impl Parsed {
@@ -158,6 +166,9 @@ impl Parsed {
             kind if kind == Kind::Lease as u8 => Some(Parsed::Lease(EntryId(tail.try_into().ok()?))),
             kind if kind == Kind::Waiting as u8 => {
                 Some(Parsed::Waiting(AccountId(u64::from_be_bytes(tail.try_into().ok()?))))
+            }
+            kind if kind == Kind::Backlog as u8 => {
+                Some(Parsed::Backlog(DomainId(u64::from_be_bytes(tail.try_into().ok()?))))
             }
             kind if kind == Kind::Due as u8 => {
                 let (lane, tail) = split_lane(tail)?;
@@ -198,7 +209,7 @@ mod tests {
         assert_eq!(Parsed::of(&known(shard, 3, id)), Some(Parsed::Known { period: 3 }));
         assert!(shard_range(shard).contains(&key) && !shard_range(ShardId(0x0103)).contains(&key));
         assert!(lane_range(shard, &lane).contains(&key));
-        let charged = Lane { charged_to: Some(estafette_types::DomainId(7)), ..lane.clone() };
+        let charged = Lane { charged_to: Some(DomainId(7)), ..lane.clone() };
         let charged_key = due(shard, &charged, 1, id);
         assert!(charged_key.starts_with(b"\0\0\x01\x02\x06\x60\x86\xf6\xf6\xf6\xf4\x07\xf4"));
         assert!(!lane_range(shard, &lane).contains(&charged_key));

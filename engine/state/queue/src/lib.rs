@@ -1,8 +1,8 @@
 //! The mail queue: a state machine that is replicated with the mailboxes of each shard.
 //!
 //! The rows in [`estafette_storage::Family::Queue`] hold the entries, an index of due times by
-//! [`Lane`], counters, the IDs of removed entries, leases, transcripts and totals of waiting copies.
-//! [`check`] verifies their consistency.
+//! [`Lane`], counters, the IDs of removed entries, leases, transcripts, and totals of waiting copies and of
+//! journal reports. [`check`] verifies their consistency.
 //!
 //! Invariants:
 //! - An entry is added once, however often it is proposed.
@@ -21,6 +21,7 @@
 #![forbid(unsafe_code)]
 
 mod apply;
+mod backlog;
 pub mod backup;
 mod change;
 mod check;
@@ -45,10 +46,13 @@ mod waiting;
 mod wakeup;
 
 pub use apply::{KNOWN_MS, apply, rewind};
+pub use backlog::journal_backlogs;
 pub use change::{Cause, Change};
 pub use check::{PROBLEMS_MAX, Report, check};
 pub use command::{AttemptResult, Command, Response};
-pub use control::{Control, Fallback, Forwarder, Forwarders, Hold, Retry, Rewrite, Transcript};
+pub use control::{
+    Control, Fallback, Forwarder, Forwarders, Hold, JournalReport, Retry, Rewrite, Transcript,
+};
 pub use entry::{DsnKind, Entry, LastReply, REPLY_TEXT_MAX, Recipient, State};
 pub use error::Error;
 pub use id::{EntryId, EntryKey, EntryKeyError};

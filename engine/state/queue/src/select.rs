@@ -3,7 +3,7 @@
 use crate::{Entry, EntryId, EntryInfo, Error, Listed, Listing};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::Read;
-use estafette_types::{AccountId, Address, Domain, ReversePath, ShardId};
+use estafette_types::{AccountId, Address, Domain, DomainId, ReversePath, ShardId};
 
 /// The conditions that an entry must all meet. The default selects every entry.
 #[rustfmt::skip]
@@ -23,6 +23,8 @@ pub struct Filter {
     #[n(5)] pub search: String,
     /// An account that has forwarded the message to a pending recipient.
     #[n(6)] pub forwarder: Option<AccountId>,
+    /// The domain whose journal reports are selected.
+    #[n(7)] pub journal: Option<DomainId>,
 }
 
 /// One page of selected entries. It may be empty although further pages follow.
@@ -87,6 +89,7 @@ impl Filter {
             self.message.is_none_or(|message| message == entry.message)
                 && self.account.is_none_or(|account| Some(account) == entry.author())
                 && self.forwarder.is_none_or(|account| entry.forwarded_by(account).next().is_some())
+                && self.journal.is_none_or(|domain| Some(domain) == entry.journal_domain())
                 && self.held.is_none_or(|held| held == entry.control.hold.is_some())
                 && sender.as_ref().is_none_or(|sender| sender.matches(from))
                 && destination.as_ref().is_none_or(goes_to)

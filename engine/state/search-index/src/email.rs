@@ -11,6 +11,7 @@ use crate::snippet::{self, Snippet, Terms};
 use crate::words::Field;
 use estafette_fold::{fold, fold_keeping_accents, without_accents};
 use estafette_mailbox::{Email, cold};
+use estafette_storage::BlobHash;
 use estafette_types::EmailId;
 
 /// The maximum number of words and phrases in a filter.
@@ -132,6 +133,14 @@ impl<C> EmailSearch<'_, C> {
             Verdict::Possible => holds(&self.others)? && holds(&self.texts)?,
             Verdict::Proven => holds(&self.others)?,
         })
+    }
+
+    /// Whether the texts of an email match, whatever the index says. It forgets deleted emails.
+    ///
+    /// # Errors
+    /// [`Error`] if the message cannot be read.
+    pub fn matches_unindexed(&self, email: EmailId, blob: BlobHash) -> Result<bool, Error> {
+        self.texts.matches(&mut Content::of_email(self.source, email, blob), &mut |_| Ok(true), &|| Ok(()))
     }
 
     /// Marks the words and phrases of the filter in the subject, the body and a file (RFC 8621 §5).

@@ -1,6 +1,6 @@
 //! Accounts and operators: `/accounts`, `/me` and `/operators`.
 
-use crate::{AccountInfo, Role};
+use crate::{AccountInfo, AccountKind, Role};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -40,7 +40,7 @@ pub struct AccountDetails {
     pub last_received_ms: Option<u64>,
     /// Whether it gives temporary errors until a restore supplies its data.
     pub awaits_data: bool,
-    /// The features that its plan, its domain or its own permissions switch off.
+    /// The features that are permissions, and that its plan, its domain or its own choice switch off.
     pub disabled_features: Vec<crate::Feature>,
     /// If its invitation could not be delivered, the cause, as in `class` of a `TraceEvent`. The
     /// account's credentials have the details.
@@ -65,6 +65,24 @@ pub struct NewAccount {
     pub role: Option<Role>,
     /// The invitation and the welcome mail. By default nothing is sent.
     pub onboarding: Option<crate::Onboarding>,
+    /// The kind. The default is `person`. The others take no password, no role and no onboarding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kind: Option<AccountKind>,
+    /// The usernames or addresses of the members of a team mailbox or a room.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub members: Vec<String>,
+}
+
+/// The body of `PATCH /accounts/{account}/team`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct TeamUpdate {
+    /// The new kind of the account.
+    pub kind: Option<AccountKind>,
+    /// The usernames or addresses of new members.
+    pub add: Vec<String>,
+    /// The usernames or addresses of the members to remove.
+    pub remove: Vec<String>,
 }
 
 /// The response to `POST /accounts`.

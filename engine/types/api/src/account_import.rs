@@ -15,12 +15,14 @@ pub const CREATED_MAX: usize = 50;
 const REPORTS: [&str; 5] = ["username", "used_bytes", "state", "last_sign_in", "last_received"];
 
 /// The names of each column. The last ones are [`REPORTS`].
-const COLUMNS: [&[&str]; 11] = [
+const COLUMNS: [&[&str]; 13] = [
     &["address", "email", "e_mail", "adresse"],
     &["name", "real_name", "nom"],
     &["quota"],
     &["password", "mot_de_passe"],
     &["send_to", "envoyer_à"],
+    &["kind"],
+    &["members", "membres"],
     &["quota_bytes"],
     &["username"],
     &["used_bytes"],
@@ -33,8 +35,8 @@ const COLUMNS: [&[&str]; 11] = [
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AccountImport {
-    /// The file. Its columns are `address`, and optionally `name`, `quota`, `password` and `send_to`.
-    /// The columns of an export are accepted too; an empty `quota_bytes` is unlimited.
+    /// The file. Its columns are `address`, and optionally `name`, `quota`, `password`, `send_to`, `kind`
+    /// and `members`. The columns of an export are accepted too; an empty `quota_bytes` is unlimited.
     pub csv: String,
     /// The `line` of each row to take. By default all are taken, and none may be bad. At most 50
     /// accounts are created in one request.
@@ -96,6 +98,10 @@ pub struct Row {
     pub password: String,
     /// The address that gets the invitation or the settings.
     pub send_to: String,
+    /// `person`, `team` or `room`.
+    pub kind: String,
+    /// The members of a team mailbox or a room, with spaces between them.
+    pub members: String,
     /// Whether the row has text outside the named columns, as after an unquoted separator.
     pub has_extra_cells: bool,
     /// The columns of the file that an import does not apply.
@@ -131,7 +137,7 @@ impl AccountImport {
 /// Fails if the header is unusable, or if there are no rows or too many.
 pub fn parse(file: &str) -> Result<Vec<Row>, CsvError> {
     let rows = csv_file::read(file, &COLUMNS)?.into_iter().map(|row| {
-        let [address, name, quota, password, send_to, quota_bytes, reports @ ..] = row.cells;
+        let [address, name, quota, password, send_to, kind, members, quota_bytes, reports @ ..] = row.cells;
         let text = |cell: Option<String>| csv_file::text(cell.as_deref());
         let quota = match (text(quota), quota_bytes.as_deref().map(str::trim)) {
             (quota, Some("")) if quota.is_empty() => "unlimited".to_owned(),
@@ -146,6 +152,8 @@ pub fn parse(file: &str) -> Result<Vec<Row>, CsvError> {
             quota,
             password: password.filter(|password| !password.trim().is_empty()).unwrap_or_default(),
             send_to: text(send_to),
+            kind: text(kind),
+            members: text(members),
             has_extra_cells: row.has_extra_cells,
             ignored: ignored.collect(),
         }

@@ -35,7 +35,7 @@ pub struct AliasUpdate {
     pub deliver_locally: Option<bool>,
     /// Reject mail.
     pub bounce: Option<bool>,
-    /// Also deliver to every account of the domain.
+    /// Also deliver to every person of the domain.
     pub everyone: Option<bool>,
     /// Who may write to the alias.
     pub writers: Option<Writers>,

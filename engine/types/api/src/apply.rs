@@ -128,6 +128,12 @@ pub struct DeclaredAccount {
     /// The hash of the password with which it is created, as in an import. It replaces no later password.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub password_hash: Option<String>,
+    /// Whether it is a person, a team mailbox or a room.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kind: Option<crate::AccountKind>,
+    /// The addresses of all members of a team mailbox or a room, in any order.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub members: Option<Vec<String>>,
 }
 
 /// An alias.
@@ -142,7 +148,7 @@ pub struct DeclaredAlias {
     pub deliver_locally: Option<bool>,
     /// Whether mail is rejected.
     pub bounce: Option<bool>,
-    /// Whether every account of the domain gets the mail too.
+    /// Whether every person of the domain gets the mail too.
     pub everyone: Option<bool>,
     /// Whether the accounts that it delivers to may send from its address.
     pub members_send_as: Option<bool>,

@@ -161,3 +161,15 @@ pub struct RemovedDomainAlias {
     /// mail now goes to whoever serves the name.
     pub still_named_by: Vec<String>,
 }
+
+/// The signature that the webmail gives to the addresses of a domain.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SignatureTemplate {
+    /// The template, of at most 8 KiB. It is empty if the domain has none. The placeholders are `{name}`,
+    /// `{address}`, `{domain}`, `{writer}` and `{signature}`.
+    pub text: String,
+    /// Whether the text is HTML. A client must sanitize it.
+    #[serde(default)]
+    pub is_html: bool,
+}

@@ -49,7 +49,10 @@ mod health;
 mod history;
 mod import;
 mod import_export;
+mod journal;
+mod language;
 mod leavers;
+mod legal_hold;
 mod list;
 mod mailbox;
 mod mailing_list;
@@ -66,6 +69,7 @@ mod permissions;
 mod quarantine;
 mod queue;
 mod report;
+mod retention;
 mod routing;
 mod rules;
 mod search;
@@ -90,7 +94,7 @@ mod tests;
 
 pub use account::{
     AccountDetails, AccountUpdate, AddressUpdate, CreatedAccount, CreatedOperator, Credentials,
-    MembersUpdate, NamedQuota, NewAccount, NewOperator, NewPassword, NewReseller, Quota,
+    MembersUpdate, NamedQuota, NewAccount, NewOperator, NewPassword, NewReseller, Quota, TeamUpdate,
 };
 pub use account_import::{AccountImport, AccountImportResult, AccountImportRow};
 pub use acl::{
@@ -136,6 +140,7 @@ pub use dns::{
 };
 pub use domain::{
     CatchAll, CreatedDomain, DomainUpdate, NewAdministrator, NewDomain, ProofQuery, RemovedDomainAlias,
+    SignatureTemplate,
 };
 pub use erasure::{Erasure, ErasureRemains, NewErasure, RemainingBackup};
 pub use error::{ErrorBody, ErrorValue};
@@ -157,7 +162,10 @@ pub use import_export::{
     MirrorEntry, MirrorRequest, MirrorResult, MirrorStep, NewDavImport, NewImapImports, PasswordImport,
     PasswordImportOutcome, parse_logins,
 };
+pub use journal::{Journal, JournalCodeRequest, JournalReportsChanged, NewJournal};
+pub use language::{LanguageFiles, LanguageSummary};
 pub use leavers::{ForwardConfirmation, RefusedRevocation, RevokedSettings, SettingsRevocation};
+pub use legal_hold::{LegalHold, LegalHoldMessage, LegalHoldPreview, LegalHoldQuery, NewLegalHold};
 pub use list::{AccountDeleteQuery, ConfirmQuery, DeleteQuery, Deletion, Empty, ListQuery, Order, Page};
 pub use mailbox::{CreatedMailbox, MailboxList, NewMailbox};
 pub use mailing_list::{MailingList, MailingListUpdate};
@@ -197,6 +205,10 @@ pub use queue::{CancelQuery, QueueAction, QueueActionKind, QueueActionResult, Qu
 pub use report::{
     DmarcAuthResult, DmarcPolicy, DmarcReason, DmarcRecord, DmarcSource, Report, ReportDetails, ReportInfo,
     ReportQuery, ReportSummary, ReportTotals, SentReports, TlsFailure, TlsPolicyResult,
+};
+pub use retention::{
+    AccountRetentionPreview, InheritedRetentionRule, RetainedFolder, RetainedFolders, RetentionPreview,
+    RetentionRules, RetentionSource, RetentionUpdate,
 };
 pub use routing::{AddressTest, AddressTestQuery, DomainWarnings, RouteStep};
 pub use rules::{

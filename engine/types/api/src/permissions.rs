@@ -19,6 +19,10 @@ pub struct Access {
     /// The names of the customers whose settings the account decides on, as their reseller or as an
     /// administrator of all their domains. The list is empty for an operator.
     pub customers: Vec<String>,
+    /// The primary addresses of the team mailboxes in which the account acts as a member. It is absent if
+    /// there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub teams: Vec<String>,
     /// What the account may do with itself.
     pub permissions: Permissions,
     /// Present and true while the old server of a migrating domain has the account's mail and password.

@@ -14,6 +14,9 @@ pub struct AccountQuery {
     /// Restricts the list to accounts in this state.
     #[param(inline)]
     pub state: Option<AccountState>,
+    /// Restricts the list to accounts of this kind.
+    #[param(inline)]
+    pub kind: Option<crate::AccountKind>,
     /// A text that the username, the name or a local part must contain, ignoring case and accents.
     /// With `@`, it is the end of a local part and the beginning of a domain.
     pub search: String,
@@ -71,6 +74,10 @@ pub struct DomainOverview {
     pub usage: DomainUsage,
     /// The number of accounts in this domain, with or without a mailbox.
     pub accounts: usize,
+    /// The number of aliases in this domain, not counting the default addresses.
+    #[serde(default)]
+    #[schema(required)]
+    pub own_aliases: u64,
     /// The mailboxes under the plan.
     pub mailboxes: PlanUsage,
     /// The sum of the quotas under the plan, in bytes.

@@ -50,7 +50,7 @@ pub enum NamedLimit {
 pub struct DomainSending {
     /// The name of the domain.
     pub domain: String,
-    /// The default language of DSNs and service mail: `en` or `fr`.
+    /// The default language of DSNs and service mail, such as `fr`.
     pub language: String,
     /// The source address pool; `null` for the default pool.
     pub pool: Option<String>,
@@ -72,7 +72,7 @@ pub struct DomainSending {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct DomainSendingUpdate {
-    /// The default language of DSNs and service mail: `en` or `fr`.
+    /// The default language of DSNs and service mail, such as `fr`.
     pub language: Option<String>,
     /// The source address pool, or `null` for the default pool. Only operators may set it.
     #[serde(deserialize_with = "nullable", skip_serializing_if = "Option::is_none")]

@@ -28,6 +28,20 @@ impl Role {
     }
 }
 
+named_enum! {
+    /// What an account stands for. Only a person can log in.
+    #[derive(Default)]
+    pub enum AccountKind {
+        /// A person, or a program with a login of its own.
+        #[default]
+        Person = (0, "person"),
+        /// A team mailbox, whose members read its mail and send from its address.
+        Team = (1, "team"),
+        /// A room, which answers invitations by itself. Its members manage its calendar.
+        Room = (2, "room"),
+    }
+}
+
 /// The services that are enabled for an account.
 #[rustfmt::skip]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Encode, Decode)]
@@ -85,6 +99,14 @@ pub struct AccountInfo {
     pub addresses: Vec<AddressInfo>,
     /// The person's name.
     pub real_name: String,
+    /// Whether it is a person, a team mailbox or a room.
+    #[serde(default)]
+    #[schema(required)]
+    pub kind: AccountKind,
+    /// The primary addresses of the members of a team mailbox or a room.
+    #[serde(default)]
+    #[schema(required)]
+    pub team_members: Vec<String>,
     /// The quota in bytes; `null` means unlimited.
     pub quota_bytes: Option<u64>,
     /// The permissions of the login.

@@ -248,7 +248,7 @@ pub struct AliasOptions {
     #[n(0)] pub deliver_locally: bool,
     /// Reject mail.
     #[n(1)] pub bounce: bool,
-    /// Also deliver to every account of the domain.
+    /// Also deliver to every person of the domain.
     #[n(2)] pub everyone: bool,
     /// Who may write to the alias.
     #[cbor(n(3), default)] pub writers: Writers,

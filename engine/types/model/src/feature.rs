@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 named_enum! {
-    /// A part of the service that a plan can leave out. Each is also a permission of accounts.
+    /// A part of the service that a plan can leave out. Those up to `forward-outside` are also
+    /// permissions of accounts.
     pub enum Feature {
         /// Reading mail with IMAP.
         Imap = (0, "imap"),
@@ -24,6 +25,16 @@ named_enum! {
         ManageSieve = (6, "managesieve"),
         /// Passing mail on beyond the customer's domains.
         ForwardOutside = (7, "forward-outside"),
+        /// Creating team mailboxes.
+        TeamMailboxes = (8, "team-mailboxes"),
+        /// Creating rooms.
+        Rooms = (9, "rooms"),
+        /// Setting retention rules.
+        Retention = (10, "retention"),
+        /// Placing legal holds.
+        LegalHold = (11, "legal-hold"),
+        /// Setting up a journal.
+        Journal = (12, "journal"),
     }
 }
 

@@ -6,9 +6,9 @@
 //! and are never reused. Every field is shown to clients, so no type here holds a secret.
 //!
 //! ```
-//! use estafette_model::Language;
+//! use estafette_model::Theme;
 //!
-//! assert_eq!(Language::ALL.map(Language::as_str), ["en", "fr"]);
+//! assert_eq!(Theme::ALL.map(Theme::as_str), ["system", "light", "dark"]);
 //! ```
 
 #![forbid(unsafe_code)]
@@ -21,6 +21,8 @@ mod feature;
 mod filter;
 mod import;
 mod job;
+mod journal;
+mod language;
 mod ldap;
 mod log;
 mod login;
@@ -33,6 +35,7 @@ mod phrase;
 mod preferences;
 mod queue;
 mod reseller;
+mod retention;
 mod routing;
 mod sending;
 mod ticket;
@@ -46,6 +49,8 @@ pub use feature::*;
 pub use filter::*;
 pub use import::*;
 pub use job::*;
+pub use journal::*;
+pub use language::{InvalidLanguage, Language};
 pub use ldap::*;
 pub use log::*;
 pub use login::*;
@@ -58,6 +63,7 @@ pub use phrase::Phrase;
 pub use preferences::*;
 pub use queue::*;
 pub use reseller::*;
+pub use retention::*;
 pub use routing::*;
 pub use sending::*;
 pub use ticket::*;

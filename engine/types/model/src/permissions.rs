@@ -19,6 +19,10 @@ named_enum! {
         Log = (4, "log"),
         /// Support tickets.
         Tickets = (5, "tickets"),
+        /// Placing and lifting legal holds, and searching and exporting the held mail.
+        LegalHold = (6, "legal-hold"),
+        /// The journal, which copies all mail of a domain to an archive.
+        Journal = (7, "journal"),
     }
 }
 
@@ -110,6 +114,18 @@ named_enum! {
         /// The work of a billing system: customers, domains, accounts and their usage, invitations,
         /// passwords and sign-in links. A token has this area only if it lists it.
         Billing = (12, "billing"),
+        /// Legal holds and the held mail. A token has this area only if it lists it.
+        LegalHold = (13, "legal-hold"),
+        /// The journals of domains. A token has this area only if it lists it.
+        Journal = (14, "journal"),
+    }
+}
+
+impl TokenArea {
+    /// Whether a token has the area only if it lists it. One that lists no areas has all the others.
+    pub fn must_be_listed(self) -> bool {
+        use TokenArea::{Billing, Dav, Jmap, Journal, LegalHold, Mail};
+        matches!(self, Mail | Jmap | Dav | Billing | LegalHold | Journal)
     }
 }
 

@@ -1,22 +1,9 @@
 //! The choices of a user about the pages and the server's own mail.
 
-use crate::named_enum;
+use crate::{Language, named_enum};
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-named_enum! {
-    /// A language of the pages and of the mail that the server writes.
-    #[derive(Default)]
-    #[schema(as = PreferredLanguage)]
-    pub enum Language {
-        /// English.
-        #[default]
-        En = (0, "en"),
-        /// French.
-        Fr = (1, "fr"),
-    }
-}
 
 named_enum! {
     /// The colour scheme of the pages.

@@ -81,4 +81,7 @@ pub struct EntryInfo {
     #[n(2)] pub hold: Option<Hold>,
     /// The last unsuccessful attempt for each recipient domain. Lists leave this empty.
     #[n(11)] pub transcripts: Vec<Transcript>,
+    /// Set for a journal report, which only the operations of its journal can remove.
+    #[serde(default)]
+    #[n(12)] pub journal: Option<crate::JournalReport>,
 }

@@ -41,13 +41,14 @@ function load(key) {
   loaded.add(key);
   manifest[key].imports?.forEach(load);
 }
-// The sign-in, in the language with the longer messages.
-const FIRST_SCREEN = ['index.html', 'src/locales/fr-public.ts'];
-FIRST_SCREEN.forEach(load);
+// The sign-in, in the language with the longest messages.
+const sizeOf = (key) => sizes.get(manifest[key].file);
+const messages = Object.keys(manifest).filter((key) => /virtual:texts\/.*\/public$/.test(key));
+['index.html', messages.sort((a, b) => sizeOf(b) - sizeOf(a))[0]].forEach(load);
 Object.keys(manifest)
   .filter((key) => key.endsWith('/SignIn.tsx'))
   .forEach(load);
-const total = [...loaded].reduce((sum, key) => sum + sizes.get(manifest[key].file), 0);
+const total = [...loaded].reduce((sum, key) => sum + sizeOf(key), 0);
 console.log(
   `The first screen loads ${total} bytes of compressed script, of ${FIRST_SCREEN_MAX_BYTES} allowed.`,
 );

@@ -86,10 +86,14 @@ async function receive(message) {
     return channel.close();
   }
   if ((await webmailWindows()).some(({ focused }) => focused) && !(await mustShow())) return;
-  for (const { id, sender, subject } of message.newMail ?? []) {
+  const { newMail = [], team } = message;
+  for (const { id: bareId, sender, subject } of newMail) {
+    // The pages put the ID of a shared account before the IDs of its emails.
+    const id = team ? `${team.accountId}_${bareId}` : bareId;
+    const title = (sender || location.host) + (team ? ` → ${team.name}` : '');
     // With the tag, a message that is pushed again replaces its notification.
     const options = { body: subject, tag: id, icon: '/icon-192.png', data: { email: id } };
-    await self.registration.showNotification(sender || location.host, options);
+    await self.registration.showNotification(title, options);
   }
 }
 

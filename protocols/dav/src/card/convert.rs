@@ -12,7 +12,7 @@ use crate::xml::is_allowed;
 use crate::{Component, Property};
 use std::collections::BTreeSet;
 
-const KIND: &str = "X-ADDRESSBOOKSERVER-KIND";
+pub(super) const KIND: &str = "X-ADDRESSBOOKSERVER-KIND";
 const MEMBER: &str = "X-ADDRESSBOOKSERVER-MEMBER";
 const OMIT_YEAR: &str = "X-APPLE-OMIT-YEAR";
 /// The leap year that stands for an unknown one.

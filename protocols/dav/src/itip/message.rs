@@ -75,7 +75,7 @@ pub struct Message {
     pub text: Arc<str>,
 }
 
-fn time(item: &Component, name: &str) -> Option<String> {
+pub(super) fn time(item: &Component, name: &str) -> Option<String> {
     let property = item.get(name)?;
     let time = Time::parse(property.value())?;
     let zone = if time.form == Form::Utc { "UTC" } else { property.parameter("TZID").unwrap_or_default() };

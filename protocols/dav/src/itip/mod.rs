@@ -3,7 +3,8 @@
 //!
 //! `change` alone decides which changes guests are told of, and which ask for a new answer. `organizer`
 //! and `attendee` choose the messages, `message` writes them, and `incoming` and `copy` apply them. `answers`
-//! and `deleted` keep what belongs to an attendee, and `opened` serves the reader of a mail.
+//! and `deleted` keep what belongs to an attendee, `opened` serves the reader of a mail, and `booking`
+//! answers for a room.
 //!
 //! Invariants:
 //! - Nothing is sent for a party with `SCHEDULE-AGENT=CLIENT` or `NONE`, nor for an event that is over.
@@ -15,6 +16,7 @@
 
 mod answers;
 mod attendee;
+mod booking;
 mod change;
 mod copy;
 mod deleted;
@@ -30,6 +32,7 @@ mod series;
 mod tests;
 
 pub use answers::{keep_answers, keep_other_answers};
+pub use booking::Booking;
 pub use change::check_comparable;
 pub use copy::Recipient;
 pub use deleted::note_deleted;

@@ -28,6 +28,8 @@ const FIELDS_MAX_BYTES: usize = 64 * 1024;
 
 /// The properties that are not derived from the message.
 pub const METADATA: [&str; 7] = ["id", "blobId", "threadId", "mailboxIds", "keywords", "size", "receivedAt"];
+/// The further properties that are not derived from the message. They are not standard, and no defaults.
+const AUTHORS: [&str; 2] = ["sentBy", "draftBy"];
 /// The other default properties of an email.
 const DEFAULTS: &str = "messageId inReplyTo references sender from to cc bcc replyTo subject sentAt \
     hasAttachment preview bodyValues textBody htmlBody attachments";
@@ -109,6 +111,10 @@ pub struct Shape {
     unwraps: bool,
 }
 
+fn is_of_message(property: &str) -> bool {
+    !METADATA.contains(&property) && !AUTHORS.contains(&property)
+}
+
 fn is_among(names: &str, name: &str) -> bool {
     names.split(' ').any(|known| known == name)
 }
@@ -147,6 +153,7 @@ impl Shape {
         let unwraps: bool = arguments.or_default("unwrap")?;
         let properties = known_only("properties", properties, |name| {
             METADATA.contains(&name)
+                || (is_stored && AUTHORS.contains(&name))
                 || (unwraps && is_among(OF_VIEW, name))
                 || is_among(DEFAULTS, name)
                 || is_among("headers bodyStructure", name)
@@ -179,7 +186,7 @@ impl Shape {
         header: &HeaderExcerpt,
         preview: &str,
     ) -> Option<impl Iterator<Item = (String, Value)>> {
-        let names = self.properties.iter().filter(|name| !METADATA.contains(&name.as_str()));
+        let names = self.properties.iter().filter(|name| is_of_message(name));
         let fields = names.clone().filter(|name| !is_among("hasAttachment preview", name));
         let fields: Vec<&str> =
             fields.map(|name| Some(Property::of_email(name)?.name)).collect::<Option<_>>()?;
@@ -196,7 +203,7 @@ impl Shape {
 
     /// Whether any property is derived from the message.
     pub fn needs_message(&self) -> bool {
-        self.properties.iter().any(|name| !METADATA.contains(&name.as_str()))
+        self.properties.iter().any(|name| is_of_message(name))
     }
 }
 
@@ -239,7 +246,7 @@ impl<'a> Reader<'a> {
         let report = if self.shape.unwraps { body.take_protocol_parts(&mut lists)? } else { Value::Null };
         self.budget.spend_on_members(&self.shape.properties)?;
         let mut email = Object::new();
-        for name in self.shape.properties.iter().filter(|name| !METADATA.contains(&name.as_str())) {
+        for name in self.shape.properties.iter().filter(|name| is_of_message(name)) {
             let value = match name.as_str() {
                 "headers" => self.headers(&block)?,
                 "bodyStructure" => body.structure.root().map(|root| body.part(root)).transpose()?.into(),

@@ -2,7 +2,7 @@
 //! stored one, and its replacement or a message. Mail never goes to the user, and has only
 //! CRLF line endings.
 
-use estafette_dav::itip::{self, Actor, Incoming, Opened, Post, Recipient};
+use estafette_dav::itip::{self, Actor, Booking, Incoming, Opened, Post, Recipient};
 use estafette_dav::{Birthday, Calendar, TimeRange, Zone, card};
 
 const YEAR_2027: TimeRange = TimeRange { start: 1_798_761_600, end: 1_830_297_600 };
@@ -44,6 +44,9 @@ fn schedule(stored: &mut Calendar, second: &str) {
     };
     let mut new = Calendar::parse(second).ok();
     if let Some(new) = &mut new {
+        let mut booking = Booking::new(new, None, None, Actor { is_organizer: &|_| false, ..actor });
+        booking.compare(stored);
+        let _ = booking.finish();
         itip::merge(stored, new, actor);
         itip::keep_answers(Some(stored), new, actor, false);
         itip::note_deleted(stored, new, true);

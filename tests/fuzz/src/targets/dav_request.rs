@@ -17,13 +17,15 @@ pub(super) fn run(data: &[u8]) {
     }
     let _ = (request::propfind(data), request::updates(data, "propertyupdate"));
     let Ok((report, wanted)) = request::report(data) else { return };
-    let contact = card::of_address("1", "Ann", "ann@example.org");
+    let contact = card::of_address("1", "Ann", "ann@example.org", false);
     let _ = match report {
         Report::CalendarQuery(filter, zone) => {
             Calendar::parse(EVENT).map(|one| filter.matches(&one, zone.as_ref()))
         }
         Report::CardQuery(filter, _) => card::parse(&contact).map(|one| filter.matches(&one)),
-        Report::PrincipalSearch(search, _) => Ok(search.matches("Ann", &["ann@example.org".to_owned()])),
+        Report::PrincipalSearch(search, _) => {
+            Ok(search.matches("Ann", &["ann@example.org".to_owned()], "ROOM"))
+        }
         Report::Expand(names) => {
             Element::parse(Element::dav("prop").with_all(names).to_document().as_bytes()).map(|_| true)
         }

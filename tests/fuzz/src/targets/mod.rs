@@ -76,6 +76,7 @@ mod smtp_client_session;
 mod smtp_server_session;
 mod spam_status;
 mod srs_address;
+mod translation;
 mod types_address;
 mod unwrap_cms;
 mod unwrap_message;
@@ -161,6 +162,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("smtp_server_session", smtp_server_session::run),
     ("spam_status", spam_status::run),
     ("srs_address", srs_address::run),
+    ("translation", translation::run),
     ("types_address", types_address::run),
     ("unwrap_cms", unwrap_cms::run),
     ("unwrap_message", unwrap_message::run),

@@ -152,7 +152,12 @@ fn find(objects: &Objects, kind: GrantKind, name: &str) -> Result<Shared, ApiErr
 }
 
 /// Whoever manages an account knows all its names, even where the directory is off.
-fn find_grantee(directory: &Directory, caller: Caller, owner: AccountId, name: &str) -> Option<Grantee> {
+pub(super) fn find_grantee(
+    directory: &Directory,
+    caller: Caller,
+    owner: AccountId,
+    name: &str,
+) -> Option<Grantee> {
     directory.grantee_named(owner, name).or_else(|| {
         let id = caller.managed_account(directory, name).ok()?;
         let is_colleague = directory.customer_of_account(id) == directory.customer_of_account(owner);

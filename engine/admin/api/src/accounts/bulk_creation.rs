@@ -2,6 +2,7 @@
 //!
 //! The preview and the creation judge rows by the same code. Nothing is stored between them, and
 //! each account is one change of the directory, so a repeated request finds its addresses taken.
+//! Team mailboxes and rooms come last, because the other rows may be their members.
 
 use crate::domains::address_test::address_in;
 use crate::http::caller::Caller;
@@ -17,10 +18,11 @@ use estafette_api_types as wire;
 use estafette_api_types::account_import::{self, CREATED_MAX, CsvError, ROWS_MAX, Row};
 use estafette_api_types::operations as op;
 use estafette_directory::{
-    Change, Command, Directory, HostedDomain, LimitKind, NewAccount, PlanUsage, QuotaChoice, Refusal, Role,
+    Command, Directory, HostedDomain, LimitKind, NewAccount, PlanUsage, QuotaChoice, Refusal, Role,
+    TeamRefusal,
 };
 use estafette_types::{Address, Size};
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -83,6 +85,21 @@ fn quota(cell: &str) -> Result<wire::Quota, Coded> {
     }
 }
 
+fn kind(row: &Row) -> Result<wire::AccountKind, Coded> {
+    let named = wire::AccountKind::ALL.into_iter().find(|kind| kind.as_str().eq_ignore_ascii_case(&row.kind));
+    let kind = named.or(row.kind.is_empty().then_some(wire::AccountKind::Person));
+    kind.ok_or_else(|| Coded::invalid("kind", "csv-kind", "write 'person', 'team' or 'room'"))
+}
+
+fn is_person(row: &Row) -> bool {
+    kind(row).is_ok_and(|kind| kind == wire::AccountKind::Person)
+}
+
+fn members(row: &Row) -> Vec<String> {
+    let names = row.members.split(|c: char| c.is_whitespace() || c == ',' || c == ';');
+    names.filter(|name| !name.is_empty()).map(str::to_owned).collect()
+}
+
 /// Judges rows in order, as if the good ones before had been created.
 struct Judge<'a> {
     api: &'a Api,
@@ -90,6 +107,8 @@ struct Judge<'a> {
     domain: &'a HostedDomain,
     /// The line of each lower-case local part so far.
     seen: HashMap<String, u64>,
+    /// Those of them that are persons.
+    persons: HashSet<String>,
     mailboxes: u64,
     quota_bytes: u64,
 }
@@ -107,6 +126,13 @@ impl Judge<'_> {
             return Err(duplicate(*line));
         }
         let quota = convert::quota(quota(&row.quota)?);
+        let kind = kind(row)?;
+        if !(is_person(row) || (row.password.is_empty() && row.send_to.is_empty())) {
+            return Err(Refusal::Team(TeamRefusal::NoLogin).into());
+        }
+        if is_person(row) && !row.members.is_empty() {
+            return Err(Refusal::Team(TeamRefusal::NoTeam).into());
+        }
         if !row.send_to.is_empty() {
             extract::address("send_to", &row.send_to)?;
         }
@@ -125,10 +151,20 @@ impl Judge<'_> {
             role: Role::Owner,
             shard: *directory.shards().first().ok_or(ApiError::NotReady)?,
         };
-        let change = Change::CreateAccount { domain: self.domain.id, account };
+        let mut existing = members(row);
+        if !existing.is_empty() && !self.caller.administers(&directory, self.domain.id) {
+            return Err(Refusal::NotAllowed.into());
+        }
+        existing.retain(|name| {
+            let member = address_in(&directory, self.domain, "members", name);
+            !member.is_ok_and(|member| self.persons.contains(&member.local.folded()))
+        });
+        let change =
+            accounts::team::creation(&directory, self.caller, self.domain, account, kind, &existing)?;
         directory.validate(&Command { actor: self.caller.actor, origin: self.caller.origin, change })?;
         self.reserve(&directory, quota)?;
         self.seen.insert(address.local.folded(), row.line);
+        self.persons.extend(is_person(row).then(|| address.local.folded()));
         Ok(())
     }
 
@@ -162,13 +198,22 @@ fn judge(
     domain: &HostedDomain,
     input: &wire::AccountImport,
 ) -> Result<Vec<(Row, wire::AccountImportRow)>, ApiError> {
-    let columns = "address, name, quota, password, send_to";
+    let columns = "address, name, quota, password, send_to, kind, members";
     let mut rows = account_import::parse(&input.csv).map_err(|error| unreadable(&error, columns))?;
     if let Some(lines) = &input.lines {
-        let lines: std::collections::HashSet<&u64> = lines.iter().collect();
+        let lines: HashSet<&u64> = lines.iter().collect();
         rows.retain(|row| lines.contains(&row.line));
     }
-    let mut judge = Judge { api, caller, domain, seen: HashMap::new(), mailboxes: 0, quota_bytes: 0 };
+    rows.sort_by_cached_key(|row| kind(row).is_ok() && !is_person(row));
+    let mut judge = Judge {
+        api,
+        caller,
+        domain,
+        seen: HashMap::new(),
+        persons: HashSet::new(),
+        mailboxes: 0,
+        quota_bytes: 0,
+    };
     let judged = rows.into_iter().map(|row| {
         pause()?;
         let mut result = wire::AccountImportRow {
@@ -225,7 +270,9 @@ async fn create(
                 quota: result.quota,
                 password: (!row.password.is_empty()).then(|| Some(row.password.clone())),
                 role: None,
-                onboarding: Some(input.onboarding(&row)),
+                onboarding: is_person(&row).then(|| input.onboarding(&row)),
+                kind: kind(&row).ok(),
+                members: members(&row),
             };
             match accounts::create(State(api.clone()), caller, JsonBody(new)).await {
                 Ok(Json(created)) => {

@@ -6,6 +6,7 @@ pub(crate) mod attachments;
 pub(crate) mod bulk_creation;
 pub(crate) mod deleted;
 pub(crate) mod import;
+pub(crate) mod legal_hold;
 pub(crate) mod mailboxes;
 pub(crate) mod messages;
 pub(crate) mod own_account;
@@ -13,6 +14,7 @@ pub(crate) mod purge;
 pub(crate) mod send_as;
 pub(crate) mod services;
 pub(crate) mod shares;
+pub(crate) mod team;
 pub(crate) mod user_rules;
 
 use crate::http::caller::Caller;
@@ -28,7 +30,7 @@ use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_directory::{
     Account, AccountChange, AccountInfo, Change, HostingChange, NewAccount, QuotaChoice, Refusal, Reply,
-    Right,
+    Right, TeamRefusal,
 };
 use estafette_mailbox::{AccountRef, Action};
 use estafette_mailstore::AccountActivity;
@@ -69,8 +71,9 @@ pub(super) async fn with_usage(api: &Api, infos: Vec<AccountInfo>) -> Vec<wire::
         let awaits_data = api.directory().awaits_data(AccountId(info.id));
         let activity = activity.filter(|_| !awaits_data);
         let permissions = api.directory().permissions(AccountId(info.id));
-        let is_off =
-            |feature: &wire::Feature| !estafette_directory::Permission::from(*feature).is_in(permissions);
+        let is_off = |feature: &wire::Feature| {
+            estafette_directory::Permission::of_feature(*feature).is_some_and(|one| !one.is_in(permissions))
+        };
         wire::AccountDetails {
             awaits_data,
             invitation_failure: failures.get(&AccountId(info.id)).cloned(),
@@ -113,8 +116,14 @@ pub(super) async fn create(
         (domain, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
     };
     let names = Names { username: None, prefix: Some(&domain.prefix), addresses: vec![address.to_string()] };
-    let onboarding = Onboarding::parse(input.onboarding)?;
-    let password = api.password(onboarding.password(input.password), names).await?;
+    let kind = input.kind.unwrap_or_default();
+    let has_login = kind == wire::AccountKind::Person;
+    if !has_login && (matches!(input.password, Some(Some(_))) || input.onboarding.is_some()) {
+        return Err(Refusal::Team(TeamRefusal::NoLogin).into());
+    }
+    let onboarding = Onboarding::parse(&api, input.onboarding)?;
+    let wanted = if has_login { onboarding.password(input.password) } else { Some(None) };
+    let password = api.password(wanted, names).await?;
     let account = NewAccount {
         local: address.local,
         real_name: input.real_name,
@@ -123,7 +132,7 @@ pub(super) async fn create(
         role: input.role.unwrap_or(wire::Role::Owner),
         shard,
     };
-    let change = Change::CreateAccount { domain: domain.id, account };
+    let change = team::creation(&api.directory(), caller, &domain, account, kind, &input.members)?;
     let reply = api.peers.change(caller.actor, caller.origin, change).await?;
     let Reply::Account { id, .. } = reply else { return Err(ApiError::Unexpected) };
     api.store_scram_verifier(id, &password).await;

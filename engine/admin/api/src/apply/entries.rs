@@ -3,6 +3,7 @@
 use super::Entry;
 use super::differences::{Differences, Step, count_limit, size, size_limit};
 use crate::ApiError;
+use crate::accounts::team;
 use crate::domains::domain_name;
 use crate::http::caller::Caller;
 use crate::http::extract;
@@ -10,9 +11,9 @@ use estafette_api_types as wire;
 use estafette_api_types::DeclaredKind;
 use estafette_directory::password::PasswordHash;
 use estafette_directory::{
-    AccountChange, Actor, Administrator, Change, CustomerChange, CustomerFields, CustomerRefusal,
-    Destination, Directory, DomainChange, HostedDomain, NewAccount, NewAlias, NewDomain, PlanFields, PlanId,
-    PlanSource, QuotaChoice, Refusal, Role,
+    Account, AccountChange, Actor, Administrator, Change, CustomerChange, CustomerFields, CustomerRefusal,
+    Destination, Directory, DomainChange, Grantee, HostedDomain, NewAccount, NewAlias, NewDomain, PlanFields,
+    PlanId, PlanSource, QuotaChoice, Refusal, Role,
 };
 use estafette_types::{Address, Domain};
 use std::collections::BTreeSet;
@@ -255,7 +256,7 @@ fn account(directory: &Directory, caller: Caller, declared: &wire::DeclaredAccou
     let check_role = |role: Option<Role>| caller.may_give_role(role.is_some_and(|role| role != Role::Owner));
     let Some(present) = directory.account_at(&address) else {
         check_role(declared.role)?;
-        let domain = directory.domain_named(&address.domain).ok_or(Refusal::UnknownDomain)?.id;
+        let domain = directory.domain_named(&address.domain).ok_or(Refusal::UnknownDomain)?;
         let account = NewAccount {
             local: address.local,
             real_name: declared.real_name.clone().unwrap_or_default(),
@@ -264,8 +265,13 @@ fn account(directory: &Directory, caller: Caller, declared: &wire::DeclaredAccou
             role: declared.role.unwrap_or(Role::Owner),
             shard: directory.emptiest_shard().ok_or(ApiError::NotReady)?,
         };
-        return Ok(Step::creation(Change::CreateAccount { domain, account }));
+        let kind = declared.kind.unwrap_or_default();
+        let members = declared.members.as_deref().unwrap_or_default();
+        return Ok(Step::creation(team::creation(directory, caller, domain, account, kind, members)?));
     };
+    if let Some(step) = kind_and_members(directory, caller, present, declared)? {
+        return Ok(Some(step));
+    }
     let mut differences = Differences::default();
     // The administrator of a new domain is created with it, and has never had a password.
     let awaits_password = present.password_hash.is_none() && present.password_ms <= present.created_ms;
@@ -283,6 +289,34 @@ fn account(directory: &Directory, caller: Caller, declared: &wire::DeclaredAccou
     };
     check_role(change.role)?;
     Ok(differences.step(Change::ChangeAccount { account: present.id, change }))
+}
+
+fn kind_and_members(
+    directory: &Directory,
+    caller: Caller,
+    present: &Account,
+    declared: &wire::DeclaredAccount,
+) -> Next {
+    let mut differences = Differences::default();
+    let kind = differences.of("kind", &present.kind(), declared.kind);
+    let mut update = wire::TeamUpdate { kind, ..wire::TeamUpdate::default() };
+    if let Some(names) = &declared.members {
+        let domain = present.domain.and_then(|id| directory.domain(id)).ok_or(Refusal::NoMailbox)?;
+        let ids = team::members(directory, caller, domain, "members", names)?;
+        let before = BTreeSet::from_iter(directory.member_addresses(present));
+        let after = ids.into_iter().filter_map(|id| directory.grantee_name(Grantee::Account(id))).collect();
+        if let Some(after) = differences.of("members", &before, Some(after)) {
+            update.add = after.difference(&before).cloned().collect();
+            // An account that becomes a person loses its members anyway.
+            if kind != Some(wire::AccountKind::Person) {
+                update.remove = before.difference(&after).cloned().collect();
+            }
+        }
+    }
+    if update == wire::TeamUpdate::default() {
+        return Ok(None);
+    }
+    Ok(differences.step(team::update(directory, caller, present, &update)?))
 }
 
 fn password_hash(text: &str) -> Result<PasswordHash, ApiError> {

@@ -26,8 +26,8 @@ use estafette_directory::{At, Change, Command, Directory, NoRows, Reply, StoreRo
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// The most changes for one entry: its creation, and then the fields that a creation cannot give.
-const STEPS_MAX: usize = 2;
+/// The most changes for one entry: its kind and members, its first password, and its other fields.
+const STEPS_MAX: usize = 3;
 
 /// The longest chain of aliases that each name a later one.
 const PASSES_MAX: usize = 16;
@@ -125,6 +125,10 @@ fn refuse_duplicates(api: &Api, state: &wire::DeclaredState) -> Result<(), ApiEr
 fn holds(api: &Api, caller: Caller, state: &wire::DeclaredState) -> Result<bool, ApiError> {
     for entry in Entry::all(state) {
         let step = entries::next_step(&api.directory(), caller, state, entry);
+        // A later entry may create the member.
+        if step.as_ref().is_err_and(|error| error.code() == "invalid-member") {
+            return Ok(false);
+        }
         if step.map_err(|error| entry.blame(state, error))?.is_some() {
             return Ok(false);
         }
@@ -144,7 +148,7 @@ fn rehearse(copy: &mut Directory, caller: Caller, state: &wire::DeclaredState) -
     let all = deletions::find(&|| present, state)?;
     (work.late, work.early) = all.into_iter().partition(|deletion| deletion.is_late);
     work.early.iter().try_for_each(|deletion| delete(copy, deletion, &mut work.result))?;
-    // An alias may name one that comes later in the file, and then waits for another pass.
+    // An alias or a team may name an entry that comes later in the file, and then waits for another pass.
     let mut pending: Vec<Entry> = Entry::all(state).collect();
     for pass in 1..=PASSES_MAX {
         for entry in std::mem::take(&mut pending) {
@@ -154,7 +158,12 @@ fn rehearse(copy: &mut Directory, caller: Caller, state: &wire::DeclaredState) -
                     work.result.changes.push(change);
                     work.entries.push(entry);
                 }
-                Err(error) if error.code() == "unknown-recipient" && pass < PASSES_MAX => pending.push(entry),
+                Err(error)
+                    if matches!(error.code(), "unknown-recipient" | "invalid-member")
+                        && pass < PASSES_MAX =>
+                {
+                    pending.push(entry)
+                }
                 Err(error) => return Err(entry.blame(state, error)),
             }
         }

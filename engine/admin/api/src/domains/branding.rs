@@ -54,6 +54,7 @@ pub(crate) fn look(directory: &Directory, customer: Option<CustomerId>) -> Look 
         logo_path: brand.logo.map(|(of, logo)| logo_path(of, logo)),
         color: brand.color.map(Color),
         help_url: brand.help_url.map(str::to_owned),
+        languages: super::languages::choices(directory),
     }
 }
 
@@ -78,7 +79,7 @@ pub(crate) fn look_of_request(api: &Api, headers: &HeaderMap) -> Look {
 }
 
 fn in_effect(api: &DomainApi, directory: &Directory, customer: Option<CustomerId>) -> wire::BrandingFields {
-    let Look { name, logo_path, color, help_url } = look(directory, customer);
+    let Look { name, logo_path, color, help_url, .. } = look(directory, customer);
     let sender = api.notifier.sender(directory).for_customer(directory, customer);
     wire::BrandingFields {
         name,

@@ -10,12 +10,15 @@ pub(crate) mod connections;
 pub(crate) mod customers;
 pub(crate) mod dns;
 mod hosts;
+pub(crate) mod journal;
+pub(crate) mod languages;
 pub(crate) mod list_policy;
 pub(crate) mod mailing_lists;
 pub(crate) mod migration;
 pub(crate) mod plans;
 pub(crate) mod reports;
 pub(crate) mod service_mail;
+pub(crate) mod signature;
 pub(crate) mod signing;
 
 use crate::accounts::{self, deleted};
@@ -153,7 +156,8 @@ async fn create(
         }
         (plan_source, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
     };
-    let onboarding = Onboarding::parse(input.onboarding)?;
+    languages::check_choice(&api, input.language)?;
+    let onboarding = Onboarding::parse(&api, input.onboarding)?;
     let existing = match (&input.administrator, plan_source) {
         (Some(account), _) => Some(caller.account(&api.directory(), account)?.id),
         (None, PlanSource::Customer(id)) if input.new_administrator.is_none() => {
@@ -202,6 +206,7 @@ async fn change(
     JsonBody(input): JsonBody<wire::DomainUpdate>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
     caller.may_give_role(input.administrator.is_some())?;
+    languages::check_choice(&api, input.language.flatten())?;
     let contact = match input.contact {
         Some(Some(text)) => Some(Some(extract::address("contact", &text)?)),
         Some(None) => Some(None),

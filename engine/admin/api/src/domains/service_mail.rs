@@ -45,6 +45,7 @@ async fn change(
     caller: Caller,
     JsonBody(input): JsonBody<wire::ServiceMailUpdate>,
 ) -> Result<Json<wire::ServiceMail>, ApiError> {
+    super::languages::check_choice(&api, input.language)?;
     let sender = BrandingChange {
         sender: parsed(input.address, |text| extract::address("address", text))?,
         sender_name: parsed(input.name.map(Some), |text| Ok(text.to_owned()))?,

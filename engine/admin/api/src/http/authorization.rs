@@ -9,7 +9,7 @@ use super::caller::Caller;
 use super::error::Coded;
 use crate::ApiError;
 use axum::http::StatusCode;
-use estafette_api_types::operations::{Subject, Who};
+use estafette_api_types::operations::{Restricted, Subject, Who};
 use estafette_directory::{Account, Alias, Customer, Directory, Feature, HostedDomain, Refusal, Right};
 use estafette_types::{AccountId, Domain, Rights};
 use std::sync::Arc;
@@ -40,6 +40,11 @@ pub(crate) fn authorize(
 ) -> Result<AuthorizedSubject, ApiError> {
     let who = call.declaration.who;
     let name = call.subject_name.as_str();
+    if call.declaration.is_open_to(Restricted::TeamMember)
+        && let Some(team) = caller.team(directory, name)
+    {
+        return Ok(AuthorizedSubject::Account(team));
+    }
     Ok(match call.declaration.subject {
         Subject::None => {
             require_role(directory, caller, who)?;
@@ -72,6 +77,12 @@ fn require_role(directory: &Directory, caller: Caller, who: Who) -> Result<(), R
 fn account(directory: &Directory, caller: Caller, who: Who, name: &str) -> Result<Arc<Account>, ApiError> {
     match who {
         Who::OwnerOr(right) => return Ok(caller.account_for(directory, name, right)?),
+        Who::StaffWith(right) => {
+            let account = caller.account_for(directory, name, right)?;
+            let is_allowed = caller.is_operator(directory)
+                || account.domain.is_some_and(|home| caller.has_right(directory, home, right));
+            return if is_allowed { Ok(account) } else { Err(Refusal::NotAllowed.into()) };
+        }
         Who::OwnerOrWebmail => return Ok(account_with_webmail(directory, caller, name)?),
         Who::OwnerOrSharer => return Ok(shared_account(directory, caller, name)?),
         _ => {}
@@ -89,9 +100,6 @@ fn account(directory: &Directory, caller: Caller, who: Who, name: &str) -> Resul
         Who::OwnerInPerson => {
             caller.require_owner_in_person(account.id)?;
             true
-        }
-        Who::StaffWith(right) => {
-            is_operator || account.domain.is_some_and(|home| caller.has_right(directory, home, right))
         }
         Who::Administrator => {
             is_operator || account.domain.is_some_and(|home| caller.administers(directory, home))

@@ -27,6 +27,15 @@ pub(crate) struct Caller {
     #[n(3)] pub(crate) inspects: bool,
 }
 
+/// Finds an account by its username or an address, whoever asks.
+pub(crate) fn find_account<'a>(directory: &'a Directory, name: &str) -> Option<&'a Arc<Account>> {
+    if name.contains('@') {
+        Address::parse(name).ok().and_then(|address| directory.account_at(&address))
+    } else {
+        Username::parse(name).ok().and_then(|username| directory.account_named(&username))
+    }
+}
+
 impl Caller {
     /// The caller's own account.
     pub(crate) fn own(self) -> Option<AccountId> {
@@ -138,14 +147,18 @@ impl Caller {
         Some(domains)
     }
 
-    /// Checks that the caller has a permission, if the account is the caller's own.
+    /// Checks that the caller has a permission, if the account is the caller's own or its team.
     pub(crate) fn permit(
         self,
         directory: &Directory,
         account: AccountId,
         permission: Permission,
     ) -> Result<(), Refusal> {
-        if self.own() == Some(account) { directory.permit(account, permission) } else { Ok(()) }
+        let is_only_member = || self.acts_for(directory, account) && !self.manages(directory, account);
+        match self.own() {
+            Some(own) if own == account || is_only_member() => directory.permit(own, permission),
+            _ => Ok(()),
+        }
     }
 
     /// Checks the permission for a change before expensive work such as password hashing. The
@@ -197,6 +210,7 @@ impl Caller {
         if !self.manages(directory, AccountId(info.id)) {
             info.forward_to = Vec::new();
             info.members = Vec::new();
+            info.team_members = Vec::new();
             info.paused_forwards = None;
             info.addresses.iter_mut().for_each(|address| address.bcc.clear());
         }
@@ -314,11 +328,7 @@ impl Caller {
         name: &str,
         right: Right,
     ) -> Result<Arc<Account>, Refusal> {
-        let found = if name.contains('@') {
-            Address::parse(name).ok().and_then(|address| directory.account_at(&address))
-        } else {
-            Username::parse(name).ok().and_then(|username| directory.account_named(&username))
-        };
+        let found = find_account(directory, name);
         let account = found.ok_or_else(|| self.absent(directory, Refusal::UnknownAccount))?;
         match self.require_open(directory, account, right) {
             Err(Refusal::NotAllowed) => self.require_open(directory, account, Right::Accounts)?,

@@ -329,6 +329,7 @@ fn refusal_status(refusal: &Refusal) -> StatusCode {
             StatusCode::FORBIDDEN
         }
         Refusal::Feature(_) => StatusCode::FORBIDDEN,
+        Refusal::LegalHold(estafette_directory::LegalHoldRefusal::OwnAccount) => StatusCode::FORBIDDEN,
         Refusal::UnknownAddress { .. } => StatusCode::NOT_FOUND,
         refusal if refusal.is_unknown() => StatusCode::NOT_FOUND,
         Refusal::NameTaken { .. }
@@ -336,12 +337,17 @@ fn refusal_status(refusal: &Refusal) -> StatusCode {
         | Refusal::PlanInUse { .. }
         | Refusal::HasSubdomains
         | Refusal::AdministratorNeeded { .. }
+        | Refusal::Journal(estafette_directory::JournalRefusal::ArchiveInUse { .. })
         | Refusal::LastOperator
         | Refusal::Erased
+        | Refusal::LegalHold(_)
         | Refusal::Customer(_)
         | Refusal::Role(_)
         | Refusal::Migration(_)
         | Refusal::Ldap(_)
+        | Refusal::Team(
+            estafette_directory::TeamRefusal::NoLogin | estafette_directory::TeamRefusal::NoRole,
+        )
         | Refusal::DkimKeyActive { .. }
         | Refusal::DkimKeyPending { .. }
         | Refusal::DefaultAddress { .. }

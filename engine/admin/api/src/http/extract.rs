@@ -64,6 +64,20 @@ authorized! {
     CustomerId: AuthorizedSubject::Customer(customer) => customer.id;
 }
 
+/// For a handler that serves accounts, domains and customers alike.
+impl<S: Send + Sync> FromRequestParts<S> for Authorized<estafette_directory::Owner> {
+    type Rejection = ApiError;
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
+        use estafette_directory::Owner;
+        Ok(Authorized(match parts.extensions.get() {
+            Some(AuthorizedSubject::Account(account)) => Owner::Account(account.id),
+            Some(AuthorizedSubject::Domain(domain, _)) => Owner::Domain(domain.id),
+            Some(AuthorizedSubject::Customer(customer)) => Owner::Customer(customer.id),
+            _ => return Err(ApiError::Unexpected),
+        }))
+    }
+}
+
 /// The JSON text or the file of a request, which the router has read.
 #[derive(Clone)]
 pub(crate) struct ReceivedBody(pub(crate) Bytes);

@@ -18,5 +18,6 @@ pub(crate) mod public;
 pub(crate) mod socket;
 mod stand_in;
 pub(crate) mod startup;
+mod team_member;
 pub(crate) mod typed;
 pub(crate) mod write_timeout;

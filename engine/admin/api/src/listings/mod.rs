@@ -119,7 +119,7 @@ async fn list_accounts(
     QueryParams(params): QueryParams<wire::AccountQuery>,
 ) -> Result<Json<wire::Page<wire::AccountDetails>>, ApiError> {
     use AccountSort::{LastReceived, LastSignIn, Usage, Used};
-    let wire::AccountQuery { domain, state, search, sort, order, after, limit } = params;
+    let wire::AccountQuery { domain, state, kind, search, sort, order, after, limit } = params;
     let domains = scope(&api.directory(), caller, domain.as_deref(), Right::Accounts)?;
     let own = caller.own().filter(|_| domain.is_none());
     let query = query(ACCOUNT_SORTS, wire::ListQuery { domain, search, sort, order, after, limit })?;
@@ -127,7 +127,7 @@ async fn list_accounts(
     if query.after.is_none() && (by_activity || state == Some(AccountState::NearlyFull)) {
         api.lists.refresh_if_few(domains.as_ref()).await;
     }
-    let found = api.lists.read().await.accounts(&query, domains.as_ref(), own, state);
+    let found = api.lists.read().await.accounts(&query, domains.as_ref(), own, state, kind);
     let wire::Page { items, more, next, total } = account_page(&api, caller, found);
     Ok(Json(wire::Page { items: accounts::with_usage(&api, items).await, more, next, total }))
 }
@@ -156,10 +156,19 @@ fn domain_usage(directory: &Directory, index: &Index, domain: DomainId) -> wire:
     }
 }
 
-fn overview(summary: DomainDetails, usage: wire::DomainUsage) -> wire::DomainOverview {
+fn overview(summary: DomainDetails, usage: wire::DomainUsage, own_aliases: u64) -> wire::DomainOverview {
     let wire::DomainDetails { domain, accounts, mailboxes, storage_bytes, subdomains, plan_aliases, .. } =
         summary;
-    wire::DomainOverview { domain, usage, accounts, mailboxes, storage_bytes, subdomains, plan_aliases }
+    wire::DomainOverview {
+        domain,
+        usage,
+        accounts,
+        own_aliases,
+        mailboxes,
+        storage_bytes,
+        subdomains,
+        plan_aliases,
+    }
 }
 
 /// Handles [`op::ListDomains`].
@@ -185,6 +194,7 @@ async fn list_domains(
         Some(overview(
             directory.domain_summary(DomainId(id))?,
             domain_usage(&directory, &index, DomainId(id)),
+            directory.alias_count(DomainId(id)),
         ))
     })))
 }
@@ -214,7 +224,7 @@ async fn search(
         .map(|right| caller.domains_with(&api.directory(), right));
     let domains = index.domains(&query(&[("", DomainSort::Name)], list.clone())?, with_any.as_ref(), None);
     let by_address = query(&[("", AccountSort::Address)], list.clone())?;
-    let accounts = index.accounts(&by_address, with_accounts.as_ref(), caller.own(), None);
+    let accounts = index.accounts(&by_address, with_accounts.as_ref(), caller.own(), None, None);
     let aliases = index.aliases(&query(&[("", AliasSort::Address)], list)?, with_aliases.as_ref());
     drop(index);
     let domain_info = |id| {

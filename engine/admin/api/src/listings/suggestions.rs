@@ -118,7 +118,7 @@ async fn suggest(
         let accounts = Query { search: text.clone(), ..Query::first(AccountSort::Address, CANDIDATES_MAX) };
         let aliases = Query { search: text.clone(), ..Query::first(AliasSort::Address, CANDIDATES_MAX) };
         (
-            index.accounts(&accounts, sources.accounts.as_ref(), None, None).ids,
+            index.accounts(&accounts, sources.accounts.as_ref(), None, None, None).ids,
             index.aliases(&aliases, sources.aliases.as_ref()).ids,
         )
     };

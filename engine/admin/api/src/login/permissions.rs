@@ -71,7 +71,9 @@ fn access(directory: &Directory, account: &Account) -> wire::Access {
         directory.administered_domains(id).into_iter().filter_map(|id| directory.customer_of_domain(id));
     let customers: std::collections::BTreeSet<_> = own.chain(directory.customers_of_reseller(id)).collect();
     let customers = customers.into_iter().filter(|customer| directory.administers_customer(id, *customer));
+    let teams = directory.teams_acted_for(id).into_iter().filter_map(|team| directory.account(team));
     wire::Access {
+        teams: teams.filter_map(|team| address(directory, team)).collect(),
         customers: customers.filter_map(|id| Some(directory.customer(id)?.name.clone())).collect(),
         username: account.username.to_string(),
         address: address(directory, account),

@@ -18,7 +18,7 @@ use estafette_api_types::operations as op;
 use estafette_mailstore::{Error, PAGE_MAX, QueueClient};
 use estafette_queue::{Command, EntryId, EntryInfo, EntryKey, EntryKeyError, Filter};
 use estafette_smtp::BounceClass;
-use estafette_types::{AccountId, Address, Domain, EnhancedStatus, ShardId};
+use estafette_types::{AccountId, Address, Domain, DomainId, EnhancedStatus, ShardId};
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -96,6 +96,7 @@ impl<'a> Walk<'a> {
             held: query.held,
             search: query.search.clone(),
             forwarder: None,
+            journal: None,
         };
         let after = query.after.as_deref().map(|after| parse::<EntryKey>("after", after)).transpose()?;
         let mut shards: VecDeque<ShardId> = api.directory().shards().iter().copied().collect();
@@ -317,7 +318,11 @@ impl Action {
         let reason = self.reason.clone();
         let is_account_held =
             || entry.submitter.is_some_and(|account| api.directory().is_sending_stopped(AccountId(account)));
+        // The removal of a report needs the right of its journal, and an entry in the domain's audit log.
+        let is_protected =
+            || entry.journal.is_some_and(|report| api.directory().domain(DomainId(report.domain)).is_some());
         match self.kind {
+            Reroute | Bounce | Delete if is_protected() => None,
             Hold => entry.hold.is_none().then_some(Command::Hold { id, reason }),
             Release => (entry.hold.is_some() && !is_account_held()).then_some(Command::Unhold { id }),
             Retry => entry.hold.is_none().then_some(Command::RetryNow { id }),
@@ -393,6 +398,10 @@ async fn perform_on(
 ) -> Result<Json<wire::Empty>, ApiError> {
     let result =
         perform(api, caller, &wire::QueueAction { id: Some(id), ..wire::QueueAction::new(action) }).await?;
+    if result.skipped > 0 && action != wire::QueueActionKind::Retry {
+        let reason = "this is a journal report; use `estafette journal discard`";
+        return Err(ApiError::invalid("id", "journal-report", reason));
+    }
     match result.missing_shards.first() {
         Some(shard) if result.changed == 0 => Err(Error::NoShard(ShardId(*shard)).into()),
         _ => Ok(Json(wire::Empty {})),

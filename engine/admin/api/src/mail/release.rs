@@ -9,6 +9,7 @@ mod page;
 
 use super::quarantine;
 use crate::accounts::mailboxes;
+use crate::http::plain_page::PageTexts;
 use crate::http::proxy::{forward, remote_location};
 use crate::router::{Route, routes};
 use crate::{Api, ApiError, MailApi};
@@ -27,7 +28,7 @@ use estafette_node::admission::Claimant;
 use estafette_spam_checks::state::{Challenge, Event};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
-use page::{Outcome, Texts};
+use page::Outcome;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 
@@ -98,12 +99,12 @@ async fn show(
     uri: Uri,
     headers: HeaderMap,
 ) -> Response {
-    let texts = Texts::for_request(&uri, &headers);
+    let texts = PageTexts::for_request(&api.directory(), &uri, &headers);
     let found = find(&api, &name);
     let look = look_for(&api, found.as_ref(), &headers);
     match found {
-        Some((_, challenge)) => texts.challenge(&look, &challenge, false),
-        None => texts.outcome(&look, Outcome::Gone),
+        Some((_, challenge)) => page::challenge(&texts, &look, &challenge, false),
+        None => page::outcome(&texts, &look, Outcome::Gone),
     }
 }
 
@@ -115,34 +116,34 @@ async fn release(
     headers: HeaderMap,
     Form(answer): Form<wire::ReleaseForm>,
 ) -> Response {
-    let texts = Texts::for_request(&uri, &headers);
+    let texts = PageTexts::for_request(&api.directory(), &uri, &headers);
     let found = find(&api, &name);
     let look = look_for(&api, found.as_ref(), &headers);
-    let Some((arrival_ms, challenge)) = found else { return texts.outcome(&look, Outcome::Gone) };
+    let Some((arrival_ms, challenge)) = found else { return page::outcome(&texts, &look, Outcome::Gone) };
     let period = now_ms() / PERIOD_MS;
     if !api.attempts.may_try(&challenge.id, period) {
         tracing::info!(queue_id = challenge.trace, "too many attempts at a CAPTCHA");
-        return texts.outcome(&look, Outcome::TooManyAttempts);
+        return page::outcome(&texts, &look, Outcome::TooManyAttempts);
     }
     let given: String = answer.captcha.to_lowercase().split_whitespace().collect();
     if ![period, period.saturating_sub(1)].iter().any(|period| solution(&challenge, *period) == given) {
         tracing::info!(queue_id = challenge.trace, "wrong solution of a CAPTCHA");
-        return texts.challenge(&look, &challenge, true);
+        return page::challenge(&texts, &look, &challenge, true);
     }
     let delivered = match remote_location(&api, AccountId(challenge.account)) {
         // The backend node verifies the solution again and renders the page.
-        Some(at) => match release_remotely(&api, at, &name, &given, texts.language).await {
+        Some(at) => match release_remotely(&api, at, &name, &given, texts.language.as_str()).await {
             Ok(page) => return page,
             Err(failure) => Err(failure),
         },
         None => deliver(&api, arrival_ms, &challenge).await,
     };
     match delivered {
-        Ok(()) => texts.outcome(&look, Outcome::Delivered),
-        Err(ApiError::UnknownMessage) => texts.outcome(&look, Outcome::Gone),
+        Ok(()) => page::outcome(&texts, &look, Outcome::Delivered),
+        Err(ApiError::UnknownMessage) => page::outcome(&texts, &look, Outcome::Gone),
         Err(failure) => {
             tracing::warn!(queue_id = challenge.trace, %failure, "cannot release a quarantined message for its sender");
-            texts.outcome(&look, Outcome::Unavailable)
+            page::outcome(&texts, &look, Outcome::Unavailable)
         }
     }
 }
@@ -193,7 +194,10 @@ async fn render_media(
     kind: &'static str,
     make: impl FnOnce(String) -> Option<Vec<u8>> + Send + 'static,
 ) -> Response {
-    let gone = || Texts::ENGLISH.outcome(&estafette_web::Look::default(), Outcome::Gone);
+    let gone = || {
+        let texts = PageTexts::of(&api.directory(), estafette_directory::Language::EN);
+        page::outcome(&texts, &estafette_web::Look::default(), Outcome::Gone)
+    };
     let Some((_, challenge)) = find(api, name) else { return gone() };
     let permit = api.captcha_rendering.acquire(Claimant::SERVER).await;
     let solution = solution(&challenge, now_ms() / PERIOD_MS);

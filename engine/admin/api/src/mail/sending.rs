@@ -1,6 +1,7 @@
 //! Handlers for the sending settings of customers and domains, and for `/senders`: the limits, the
 //! usage and the hold of each account.
 
+use crate::domains::languages;
 use crate::http::caller::Caller;
 use crate::http::extract::{self, Authorized, JsonBody, QueryParams};
 use crate::router::{Route, routes};
@@ -10,8 +11,8 @@ use axum::extract::{FromRef, State};
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_directory::{
-    Account, Change, Customer, DomainSendingChange, HostedDomain, Language, LimitChanges, MtaStsMode,
-    PAGE_MAX, Refusal, Right, SendingLimit, SendingLimits, UNLIMITED,
+    Account, Change, Customer, DomainSendingChange, HostedDomain, LimitChanges, MtaStsMode, PAGE_MAX,
+    Refusal, Right, SendingLimit, SendingLimits, UNLIMITED,
 };
 use estafette_jmap_server::{Scheduled, cancel_scheduled, list_scheduled, release_scheduled};
 use estafette_sending_limits::{Activity, QueueUpdate, Subject};
@@ -161,7 +162,7 @@ fn domain_details(api: &MailApi, domain: DomainId, name: String) -> wire::Domain
     let language = estafette_delivery::generated::language(&api.directory(), None, Some(domain));
     wire::DomainSending {
         domain: name,
-        language: language.as_str().to_owned(),
+        language: language.tag().to_string(),
         pool: sending.pool,
         customer_pool: customer.and_then(|id| customer_pool(api, id)),
         mta_sts_mode: sending.mta_sts.mode.as_str().to_owned(),
@@ -188,8 +189,8 @@ async fn change_domain(
     JsonBody(input): JsonBody<wire::DomainSendingUpdate>,
 ) -> Result<Json<wire::DomainSending>, ApiError> {
     const MODES: [MtaStsMode; 3] = [MtaStsMode::None, MtaStsMode::Testing, MtaStsMode::Enforce];
-    let language =
-        input.language.map(|text| choose("language", &text, &Language::ALL, |one| one.as_str()).copied());
+    let language = input.language.as_deref().map(languages::parse).transpose()?;
+    languages::check_choice(&api, language)?;
     let mode =
         input.mta_sts_mode.map(|text| choose("mta_sts_mode", &text, &MODES, |one| one.as_str()).copied());
     // The directory refuses any pool from other callers, who must not learn the names.
@@ -198,7 +199,7 @@ async fn change_domain(
     }
     let change = DomainSendingChange {
         limits: limit_changes(&api, caller, Subject::Domain(domain.id), &input.limits)?,
-        language: language.transpose()?,
+        language,
         pool: input.pool,
         mta_sts_mode: mode.transpose()?,
         mta_sts_max_age_seconds: input.mta_sts_max_age_seconds,

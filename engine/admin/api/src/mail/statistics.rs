@@ -199,7 +199,7 @@ fn parties(
         (Some(_), Some(_), _) => {
             return Err(ApiError::field("domain", "name an account or a domain, not both"));
         }
-        (Some(name), None, _) => vec![of_account(caller.account_for(directory, name, Right::Log)?.id)],
+        (Some(name), None, _) => vec![of_account(caller.account_or_team(directory, name, Right::Log)?.id)],
         (None, Some(name), _) => vec![of_domain(caller.domain_for(directory, name, Right::Log)?.id)],
         (None, None, Viewer::Operator) => vec![Party::default()],
         (None, None, Viewer::Account(account, domains, _)) if domains.is_empty() => {

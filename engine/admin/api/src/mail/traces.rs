@@ -91,7 +91,7 @@ fn search_of(api: &Api, caller: Caller, params: &wire::TraceQuery) -> Result<Sea
         account: params
             .account
             .as_ref()
-            .map(|name| caller.account_for(&directory, name, Right::Log))
+            .map(|name| caller.account_or_team(&directory, name, Right::Log))
             .transpose()?
             .map(|one| one.id),
         domain: params

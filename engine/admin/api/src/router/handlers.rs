@@ -3,7 +3,7 @@
 use super::Route;
 use crate::{
     accounts, apply, audit, checks, cluster, domains, erasure, http, listings, login, mail, old_servers,
-    tickets, webhooks,
+    retention, tickets, webhooks,
 };
 
 const MODULES: &[fn() -> Vec<Route>] = &[
@@ -13,6 +13,8 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     accounts::attachments::routes,
     accounts::bulk_creation::routes,
     accounts::deleted::routes,
+    accounts::legal_hold::routes,
+    accounts::legal_hold::search::routes,
     accounts::import::dav::routes,
     accounts::import::export::routes,
     accounts::import::file::routes,
@@ -35,6 +37,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     accounts::send_as::routes,
     accounts::services::routes,
     accounts::shares::routes,
+    accounts::team::routes,
     accounts::user_rules::routes,
     apply::routes,
     audit::routes,
@@ -71,7 +74,10 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     domains::migration::accounts::routes,
     domains::plans::routes,
     domains::reports::routes,
+    domains::journal::routes,
+    domains::languages::routes,
     domains::service_mail::routes,
+    domains::signature::routes,
     domains::signing::routes,
     erasure::routes,
     http::openapi::routes,
@@ -118,6 +124,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     old_servers::domains::routes,
     old_servers::moves::routes,
     old_servers::progress::routes,
+    retention::routes,
     tickets::routes,
     webhooks::routes,
 ];

@@ -1,6 +1,6 @@
 //! Answers the requests that no route has matched.
 
-use crate::domains::branding;
+use crate::domains::{branding, languages};
 use crate::{Api, ApiError, ListenerKind};
 use axum::extract::State;
 use axum::http::{HeaderMap, Method, Uri};
@@ -23,7 +23,9 @@ pub(super) async fn serve(
             let is_branding = is_read && uri.path().starts_with(estafette_web::BRANDING_PATH);
             let logo = is_branding.then(|| branding::logo(&api.directory(), uri.path())).flatten();
             let look = || branding::look_of_request(&api, &headers);
-            logo.or_else(|| estafette_web::page(&method, &uri, &headers, &look))
+            let texts =
+                || is_branding.then(|| languages::imported_texts(&api, uri.path(), &headers)).flatten();
+            logo.or_else(texts).or_else(|| estafette_web::page(&method, &uri, &headers, &look))
         }
         ListenerKind::LocalSocket | ListenerKind::OtherNode => None,
     }

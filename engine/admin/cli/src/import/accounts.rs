@@ -29,6 +29,8 @@ pub(crate) fn create(
         password: Some(None),
         role: None,
         onboarding: None,
+        kind: None,
+        members: Vec::new(),
     };
     let alias = session.find(&op::ShowAlias { alias: address.clone() })?;
     let action = match alias.filter(|alias| !alias.options.deliver_locally).zip(domain) {
@@ -126,6 +128,10 @@ pub(crate) fn set_login(
     existing: Option<&wire::AccountInfo>,
     replace: bool,
 ) -> Result<(), CliError> {
+    if existing.is_some_and(|account| account.kind != wire::AccountKind::Person) {
+        report.kept("leave it without a login, as a team mailbox or a room");
+        return Ok(());
+    }
     if mailbox.is_disabled && !existing.is_some_and(|account| account.disabled) {
         let update = wire::AccountUpdate { disabled: Some(true), ..wire::AccountUpdate::default() };
         session.change(&op::ChangeAccount { account: mailbox.address.to_string() }, &update)?;

@@ -14,6 +14,10 @@ pub(crate) fn record_of(change: &Change, time_ms: u64) -> Option<Record> {
         Cause::DsnSent(kind) => Some(change.id.derived(kind.word(), &change.recipients)),
         _ => None,
     };
+    // A journal report has no record of its arrival, and the log must not show the archive to owners.
+    if entry.control.journal.is_some() {
+        return None;
+    }
     let update = |index: &u32| {
         let recipient = entry.recipients.get(usize::try_from(*index).ok()?)?;
         // An auto-reply or a notification is logged as a message of its own.

@@ -67,25 +67,26 @@ pub struct AccountSession {
     /// The account, and the shard in which it was last found.
     at: AccountRef,
     selected: Option<Box<Selected>>,
-    /// Whether the client is another user, to whom the account has granted rights.
-    is_guest: bool,
+    /// The client, if it is another user to whom the account has granted rights.
+    guest: Option<estafette_types::AccountId>,
     account_watch: Option<Box<AccountWatch>>,
 }
 
 impl AccountSession {
     /// A session of an account that [`MailStore::open_account`] found on this node.
     pub fn new(mail: Arc<MailStore>, at: AccountRef) -> AccountSession {
-        AccountSession { mail, at, selected: None, is_guest: false, account_watch: None }
+        AccountSession { mail, at, selected: None, guest: None, account_watch: None }
     }
 
     /// A session of another user in the account. The caller checks that user's rights. Its actions do
-    /// not train the spam filter, which would take them for the owner's.
-    pub fn guest(mail: Arc<MailStore>, at: AccountRef) -> AccountSession {
-        AccountSession { is_guest: true, ..AccountSession::new(mail, at) }
+    /// not train the spam filter, which would take them for the owner's, unless it is a member of the team.
+    pub fn guest(mail: Arc<MailStore>, at: AccountRef, user: estafette_types::AccountId) -> AccountSession {
+        AccountSession { guest: Some(user), ..AccountSession::new(mail, at) }
     }
 
     fn observer(&self) -> Option<Arc<dyn FeedbackObserver>> {
-        self.mail.observer().filter(|_| !self.is_guest)
+        let is_member = |user| self.mail.directory().read().acts_for(self.at.account, user);
+        self.mail.observer().filter(|_| self.guest.is_none_or(is_member))
     }
 
     /// The account, and the shard in which it was last found.

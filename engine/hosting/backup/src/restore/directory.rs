@@ -111,6 +111,7 @@ impl Restorer<'_> {
         old: &Directory,
         request: RestoreRequest,
     ) -> Result<Vec<(AccountId, AccountId)>, Error> {
+        self.require_cluster_format()?;
         self.discard_staged()?;
         let plan = old.plan_restore(self.live.mail.directory(), request);
         let plan = plan.map_err(|error| Error::Invalid(error.to_string()))?;
@@ -125,6 +126,17 @@ impl Restorer<'_> {
         plan.left_out.into_iter().for_each(|(object, reason)| self.run.left_out(object, reason));
         plan.problems.into_iter().for_each(|(object, reason)| self.run.problem(object, reason));
         Ok(plan.accounts)
+    }
+
+    /// Refuses to install rows that a node of an earlier version may be unable to read.
+    pub(super) fn require_cluster_format(&self) -> Result<(), Error> {
+        let active = self.live.mail.directory().read().format();
+        match self.manifest.cluster_format {
+            Some(format) if format > active => Err(Error::Invalid(format!(
+                "the data needs cluster format {format}, but {active} is active; finish the upgrade first"
+            ))),
+            _ => Ok(()),
+        }
     }
 
     fn propose(&self, steps: Vec<InstallStep>) -> Result<(), Error> {

@@ -26,6 +26,7 @@ impl Restorer<'_> {
     /// Fills an account that awaits its data. `part` is `None` if the account had no rows. The caller
     /// clears the mark afterwards.
     pub(super) fn install(&self, part: Option<&Part>, account: AccountId) -> Result<(), Error> {
+        self.require_cluster_format()?;
         let old = part.map_or_else(|| Ok(self.staged()), |part| self.stage_part(part))?;
         if self.dry_run {
             return self.count(&old);

@@ -7,6 +7,7 @@
 mod archive;
 mod details;
 mod dump;
+mod legal_hold;
 
 use crate::Error;
 pub use archive::Pieces;
@@ -44,6 +45,8 @@ pub struct ExportOptions {
     pub with_settings: bool,
     /// Whether the reader may see deleted mail and earlier contacts and events.
     pub with_history: bool,
+    /// Whether the reader may see all that is deleted, however long ago, because of a legal hold.
+    pub with_legal_hold: bool,
 }
 
 /// Starts an export, and returns the pieces of the archive.
@@ -124,6 +127,7 @@ impl Source<'_> {
             match content {
                 Content::Objects | Content::SignIns | Content::Senders if !options.with_settings => {}
                 Content::DeletedMail | Content::PastDocuments if !options.with_history => {}
+                Content::Preserved if !options.with_legal_hold => {}
                 Content::Mail => self.all_mail(archive, options.format)?,
                 Content::Folders => self.folders(archive)?,
                 Content::Documents => self.documents(archive)?,
@@ -132,6 +136,7 @@ impl Source<'_> {
                 Content::Senders => self.senders(archive)?,
                 Content::DeletedMail => self.deleted_mail(archive, since_ms)?,
                 Content::PastDocuments => self.past_documents(archive, since_ms)?,
+                Content::Preserved => self.all_deleted(archive)?,
             }
         }
         let damaged = self.damaged.take();

@@ -131,6 +131,7 @@ impl Job<'_> {
             generated: job.options.generated && version.is_none(),
             about: job.log.about,
             charged_to: job.charged_to,
+            journal: None,
             clearance,
         }
     }

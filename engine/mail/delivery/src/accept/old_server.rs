@@ -229,7 +229,8 @@ impl Acceptor {
             may_auto_reply: copy.map_or(entry.submitter.is_some(), |copy| copy.may_auto_reply),
             may_forward: copy.is_none_or(|copy| copy.may_forward),
             part: 0,
-            log: LogDetails::default(),
+            // A notice stays one, so that no journal gets its links.
+            log: LogDetails { about: entry.control.about, ..LogDetails::default() },
             sieve: SieveFacts {
                 spam_percent: copy.and_then(|copy| copy.spam_percent),
                 is_virus_free: copy.is_some_and(|copy| copy.is_virus_free),

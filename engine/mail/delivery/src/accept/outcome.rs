@@ -81,6 +81,8 @@ pub enum Problem {
     MailboxFull,
     /// The remote copies would exceed a sending limit (4.4.5).
     SendingLimit,
+    /// Too many reports wait for the archive of a journal that would get the message (4.3.1).
+    JournalFull,
     /// The disk is nearly full (4.3.1).
     DiskFull,
     /// An internal error, which is either transient or needs an operator (4.3.0).
@@ -98,7 +100,7 @@ impl Problem {
             }
             Problem::Suspended | Problem::OverQuota | Problem::MailboxFull | Problem::DiskFull => true,
             Problem::SendingLimit | Problem::Unverified | Problem::RelayLoop => true,
-            Problem::Fault(_) | Problem::Unfiltered => true,
+            Problem::Fault(_) | Problem::Unfiltered | Problem::JournalFull => true,
             Problem::TooMany | Problem::Restricted | Problem::Srs(_) | Problem::Rejected(_) => false,
         }
     }

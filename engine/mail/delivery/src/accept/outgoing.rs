@@ -80,6 +80,17 @@ impl Hops {
         }
     }
 
+    /// The foreign addresses, each with the forwarder that names it.
+    pub(crate) fn foreign(&self) -> impl Iterator<Item = (&Address, Forwarder)> {
+        self.foreign.iter().map(|(address, last)| (address, *last))
+    }
+
+    /// The accounts that have passed the message on.
+    pub(crate) fn passers(&self) -> BTreeSet<AccountId> {
+        let to_remote = self.remote.values().filter_map(|(account, _)| *account);
+        self.passed_by.values().copied().chain(to_remote).collect()
+    }
+
     /// Whether an earlier route has led to a remote or foreign address.
     pub(crate) fn has(&self, address: &Address) -> bool {
         self.remote.contains_key(address) || self.foreign.contains_key(address)

@@ -192,7 +192,7 @@ impl Acceptor {
     fn late_dsn(&self, id: EntryId, sender: &Address, written_to: Option<Address>, message_id: &str) -> Mail {
         let host = self.hostname().map_or_else(|| "localhost".to_owned(), |name| name.to_ascii());
         let language = language_at(&self.directory().read(), sender);
-        let words = |id: &str| translate(language, id, &[("host", host.as_str())]);
+        let words = |id: &str| translate(&language, id, &[("host", host.as_str())]);
         let composer = Composer::new(
             &format!("{id}@{host}"),
             estafette_storage::now_ms(),

@@ -139,6 +139,7 @@ impl Acceptor {
             generated: false,
             about: None,
             charged_to: None,
+            journal: None,
             clearance: Clearance::default(),
         }
     }

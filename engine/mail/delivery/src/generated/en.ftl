@@ -228,6 +228,14 @@ reset-body =
 
     If you did not ask for this, ignore this message. Your password stays as
     it is.
+journal-code-subject = Confirm the archive of { $domain }
+journal-code-body =
+    This address is to receive a copy of all mail of { $domain }.
+    Enter this code on the page of the journal, within one day:
+
+    { $code }
+
+    If you do not know this domain, ignore this message.
 recovery-address-subject = Confirm the recovery address of { $login }
 recovery-address-body =
     This address is to receive a link whenever the password of { $login }
@@ -342,3 +350,45 @@ hold-body =
         estafette account password { $username }
         estafette sender purge { $username }
         estafette sender release { $username }
+
+## The page on which a sender releases a message from quarantine
+
+release-challenge-title = Release your message
+release-challenge = Your message looks like spam, so it was quarantined. Enter the letters to have it delivered.
+release-recipient = To
+release-subject = Subject
+release-image = CAPTCHA of five letters. You can also listen to them below.
+release-label = The five letters
+release-wrong = The letters did not match. Please try again.
+release-submit = Release my message
+release-listen = Listen to the letters
+release-letter = Letter
+release-delivered-title = Delivered
+release-delivered = Thank you: your message was delivered.
+release-gone-title = Nothing to release
+release-gone = This message has already been delivered, or has expired from the quarantine.
+release-too-many-title = Please wait
+release-too-many = There were too many wrong answers. Please try again in ten minutes.
+release-unavailable-title = Please try again
+release-unavailable = The message cannot be delivered right now. Please try again later.
+
+## The page on which a member leaves a mailing list
+
+unsubscribe-question-title = Unsubscribe
+unsubscribe-question = Do you want to stop getting the messages of this mailing list?
+unsubscribe-list = Mailing list
+unsubscribe-submit = Unsubscribe
+unsubscribe-done-title = You are unsubscribed
+unsubscribe-done = This mailing list sends you no new messages.
+unsubscribe-invalid-title = This link is not valid
+unsubscribe-invalid = Check that you have copied the whole link from the message.
+unsubscribe-unavailable-title = Please try again
+unsubscribe-unavailable = You cannot be unsubscribed right now. Please try again later.
+
+## Dates and sizes
+
+# The time is in UTC. All numbers but the year have two digits.
+format-date = { $year }-{ $month }-{ $day } { $hour }:{ $minute } UTC
+format-decimal-point = .
+# The symbol of a byte, as in MiB.
+format-byte = B

@@ -237,6 +237,14 @@ reset-body =
 
     Si vous n’avez rien demandé, ignorez ce message. Votre mot de passe reste
     inchangé.
+journal-code-subject = Confirmez l’archive de { $domain }
+journal-code-body =
+    Cette adresse doit recevoir une copie de tout le courrier de { $domain }.
+    Saisissez ce code sur la page de la journalisation, dans un délai d’un jour :
+
+    { $code }
+
+    Si vous ne connaissez pas ce domaine, ignorez ce message.
 recovery-address-subject = Confirmez l’adresse de secours de { $login }
 recovery-address-body =
     Cette adresse recevra un lien en cas d’oubli du mot de passe de
@@ -353,3 +361,45 @@ hold-body =
         estafette account password { $username }
         estafette sender purge { $username }
         estafette sender release { $username }
+
+## The page on which a sender releases a message from quarantine
+
+release-challenge-title = Libérez votre message
+release-challenge = Votre message ressemble à un courrier indésirable et a été placé en quarantaine. Saisissez les lettres pour qu’il soit distribué.
+release-recipient = À
+release-subject = Objet
+release-image = CAPTCHA de cinq lettres. Vous pouvez aussi les écouter ci-dessous.
+release-label = Les cinq lettres
+release-wrong = Les lettres ne correspondent pas. Veuillez réessayer.
+release-submit = Libérer mon message
+release-listen = Écouter les lettres (en anglais)
+release-letter = Lettre
+release-delivered-title = Message distribué
+release-delivered = Merci, votre message a été distribué.
+release-gone-title = Rien à libérer
+release-gone = Ce message a déjà été distribué, ou son délai de quarantaine a expiré.
+release-too-many-title = Veuillez patienter
+release-too-many = Trop de réponses étaient fausses. Réessayez dans dix minutes.
+release-unavailable-title = Veuillez réessayer
+release-unavailable = Le message ne peut pas être distribué pour le moment. Réessayez plus tard.
+
+## The page on which a member leaves a mailing list
+
+unsubscribe-question-title = Se désabonner
+unsubscribe-question = Voulez-vous ne plus recevoir les messages de cette liste de diffusion ?
+unsubscribe-list = Liste de diffusion
+unsubscribe-submit = Me désabonner
+unsubscribe-done-title = Désabonnement effectué
+unsubscribe-done = Cette liste de diffusion ne vous enverra plus de messages.
+unsubscribe-invalid-title = Ce lien n’est pas valide
+unsubscribe-invalid = Vérifiez que vous avez copié le lien du message en entier.
+unsubscribe-unavailable-title = Veuillez réessayer
+unsubscribe-unavailable = Le désabonnement est impossible pour le moment. Réessayez plus tard.
+
+## Dates and sizes
+
+# The time is in UTC. All numbers but the year have two digits.
+format-date = { $day }/{ $month }/{ $year } { $hour }:{ $minute } UTC
+format-decimal-point = ,
+# The symbol of a byte, as in MiB.
+format-byte = o

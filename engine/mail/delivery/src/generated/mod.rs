@@ -7,13 +7,16 @@
 //! - No value can end a header field or a MIME part early, or add another one.
 //! - Mail from [`Composer::with_envelope`] has the null sender, so it causes no DSN and no auto-reply.
 
+pub mod check;
 mod part;
 mod sender;
 mod texts;
 
 pub use part::Part;
 pub use sender::ServiceSender;
-pub use texts::{english, language, language_at, translate};
+pub use texts::{
+    ENGLISH, Texts, available, built_in_name, english, language, language_at, languages, translate,
+};
 
 use crate::compose;
 use bytes::Bytes;

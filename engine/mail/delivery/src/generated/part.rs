@@ -68,6 +68,19 @@ impl Part {
         Part(pieces)
     }
 
+    /// Makes a `multipart/mixed` of `text` and a message that is not at hand. Returns the entity up to that
+    /// message, and the bytes after it. `digest` is a hash of the message, and `encoding` describes it.
+    pub(crate) fn around_message(text: Part, digest: &[u8], encoding: &str) -> (Part, Bytes) {
+        // With a field after the type, piler does not index the body of a message that has no type itself.
+        let header = field("Content-Transfer-Encoding", encoding) + &field("Content-Type", "message/rfc822");
+        // The digest stands in for the message, so that the message cannot contain the boundary either.
+        let attachment = Part(vec![(header + "\r\n").into(), Bytes::copy_from_slice(digest)]);
+        let mut whole = Part::multipart("multipart/mixed", vec![text, attachment]);
+        let end = whole.0.pop().unwrap_or_default();
+        whole.0.pop();
+        (whole.field("Content-Transfer-Encoding", encoding), end)
+    }
+
     /// Takes a user's MIME entity without the fields other than `Content-` (RFC 2045 §3). Returns
     /// `None` if no field remains.
     pub(crate) fn parse(text: &str) -> Option<Part> {

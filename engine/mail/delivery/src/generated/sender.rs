@@ -5,7 +5,7 @@
 
 use super::{Composer, translate};
 use crate::compose::header_address;
-use estafette_directory::{Branding, Directory, Language};
+use estafette_directory::{Branding, Directory};
 use estafette_types::{AccountId, CustomerId};
 
 /// The From of service mail.
@@ -74,12 +74,12 @@ impl ServiceSender {
     }
 
     /// Starts an automatic message. `id` is the left part of its Message-ID, and `date_ms` counts from 1970.
-    pub fn compose(&self, id: &str, date_ms: u64, language: Language, subject: &str) -> Composer {
+    pub fn compose(&self, id: &str, date_ms: u64, language: &super::Texts, subject: &str) -> Composer {
         let name =
             if self.name.is_empty() { translate(language, "sender-name", &[]) } else { self.name.clone() };
         Composer::new(&format!("{id}@{}", self.domain()), date_ms, subject)
             .address("From", &name, &self.address)
             .auto_generated()
-            .field("Content-Language", language.as_str())
+            .field("Content-Language", language.tag().as_str())
     }
 }

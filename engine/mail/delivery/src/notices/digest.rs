@@ -5,9 +5,8 @@
 //! - Its ID is derived from the account and the day, so a repetition delivers nothing twice.
 //! - It is plain text, and no mail client finds a link or an address in the text of a stranger.
 
-use crate::generated::{language, translate};
+use crate::generated::{Texts, language, translate};
 use crate::notices::{Error, Notice, Notifier};
-use estafette_directory::Language;
 use estafette_model::QuarantineReason;
 use estafette_types::AccountId;
 
@@ -46,7 +45,7 @@ impl Notifier {
             let language = language(&directory, Some(id), account.domain);
             (account, to, language)
         };
-        let messages = describe(entries, language);
+        let messages = describe(entries, &language);
         if !self.acceptor.full_mailboxes(&[id], messages.len() as u64).await.is_empty() {
             return Ok(());
         }
@@ -54,11 +53,11 @@ impl Notifier {
         let values = vec![("address", to.to_string()), ("messages", messages), ("url", url)];
         let notice = Notice { to, about: Some(id), domain: account.domain, template: "digest", values };
         let seed = format!("quarantine digest {id} {day}");
-        self.store_in_inbox(id, &notice, language, &seed).await.map_err(|_| Error::Deferred)
+        self.store_in_inbox(id, &notice, &language, &seed).await.map_err(|_| Error::Deferred)
     }
 }
 
-fn describe(entries: &[DigestEntry], language: Language) -> String {
+fn describe(entries: &[DigestEntry], language: &Texts) -> String {
     let one = |entry: &DigestEntry| {
         let sender = inert(&entry.sender);
         let subject = inert(&entry.subject);
@@ -112,7 +111,10 @@ mod tests {
     fn a_long_list_is_cut_and_says_so() {
         let entry =
             DigestEntry { sender: String::new(), subject: "Offer".into(), reason: QuarantineReason::Virus };
-        let text = describe(&vec![entry; DIGEST_ENTRIES_MAX + 1], Language::En);
+        let text = describe(
+            &vec![entry; DIGEST_ENTRIES_MAX + 1],
+            &Texts::load(estafette_directory::Language::EN, |_| None),
+        );
         assert_eq!((text.matches("Offer").count(), text.matches("virus").count()), (50, 50));
         assert!(text.ends_with("Further messages are not listed here."), "{text}");
     }

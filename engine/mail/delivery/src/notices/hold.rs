@@ -5,9 +5,9 @@
 //! - The IDs are derived from the hold, so a repetition delivers nothing twice.
 //! - A notice does not give the reason for the hold, from which a hijacker could learn.
 
+use crate::Author;
 use crate::generated::language;
 use crate::notices::{Error, Notice, Notifier};
-use crate::{Author, compose};
 use estafette_directory::SendingHold;
 use estafette_message_log::QueueId;
 use estafette_queue::EntryId;
@@ -43,7 +43,7 @@ impl Notifier {
         let values = vec![
             ("login", own.to_string()),
             ("remedy", if hold.confirmable { "confirm" } else { "release" }.to_owned()),
-            ("expiry", expires_ms.map_or_else(|| "never".to_owned(), |ms| compose::date(ms).to_string())),
+            ("expiry", expires_ms.map_or_else(|| "never".to_owned(), |ms| language.date(ms))),
             // An intruder with an administrator's account could have changed the domain's own host name.
             ("url", self.url(None, &format!("/accounts/{}/log?status=held", account.username))),
         ];
@@ -51,7 +51,7 @@ impl Notifier {
         let seed = format!("hold notice {id} {}", hold.since_ms);
         let mut result = Ok(());
         if account.services.mailbox {
-            result = self.store_in_inbox(id, &notice, language, &seed).await.map_err(|_| Error::Deferred);
+            result = self.store_in_inbox(id, &notice, &language, &seed).await.map_err(|_| Error::Deferred);
         }
         for (reader, to) in routed {
             let mut rest = [0; 10];

@@ -27,7 +27,7 @@ pub(crate) use undelivered::Daily;
 
 use crate::generated::{ServiceSender, language};
 use crate::{Acceptor, Author, GeneratedFilter, Incoming};
-use estafette_directory::{Directory, DomainState, HostService, Language, Resolution};
+use estafette_directory::{Directory, DomainState, HostService, Resolution};
 use estafette_mailstore::MailStore;
 use estafette_message_log::QueueId;
 use estafette_node::job::Jobs;
@@ -169,12 +169,12 @@ impl Notifier {
         let Some((account, language)) = self.early_welcome(&notice) else {
             return self.send_as(id, author, notice).await;
         };
-        self.store_in_inbox(account, &notice, language, &id.to_string()).await.map_err(|_| Error::Deferred)
+        self.store_in_inbox(account, &notice, &language, &id.to_string()).await.map_err(|_| Error::Deferred)
     }
 
     /// Returns the reader of a welcome mail for a new mailbox in a preparing domain. Routing would
     /// take that mail to the old server, where its settings are premature.
-    fn early_welcome(&self, notice: &Notice) -> Option<(AccountId, Language)> {
+    fn early_welcome(&self, notice: &Notice) -> Option<(AccountId, crate::generated::Texts)> {
         let directory = self.mail.directory().read();
         let account = directory.account_at(&notice.to).filter(|_| notice.template == "welcome")?;
         let is_early = directory.domain_state(account.domain?) == DomainState::Preparing;
@@ -209,7 +209,7 @@ impl Notifier {
             let shard = shard.or(directory.shards().first().copied()).ok_or(Error::Deferred)?;
             (language(&directory, notice.about, notice.domain), sender, shard)
         };
-        let mail = text::compose(&notice, language, &from, id);
+        let mail = text::compose(&notice, &language, &from, id);
         let mut incoming = Incoming::generated(id, shard, author, mail);
         incoming.log.about = notice.about;
         incoming.charged_to = notice.domain;
@@ -223,7 +223,7 @@ impl Notifier {
                     return Err(Error::Rejected(notice.to));
                 };
                 let seed = id.to_string();
-                self.store_in_inbox(group, &notice, language, &seed).await.map_err(|_| Error::Deferred)
+                self.store_in_inbox(group, &notice, &language, &seed).await.map_err(|_| Error::Deferred)
             }
             Some(_) => Err(Error::Rejected(notice.to)),
             None => {

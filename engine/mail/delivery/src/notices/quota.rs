@@ -5,7 +5,6 @@
 //! allows one warning in 24 hours, whichever nodes ask.
 
 use crate::notices::{Notice, Notifier, language, queue_id};
-use estafette_directory::Language;
 use estafette_mailbox::{AccountRef, Action, AutoReplyKey, AutoReplyLimits, Response};
 use estafette_node::job::{Job, JobResult, Jobs, Pause};
 use estafette_types::AccountId;
@@ -124,18 +123,10 @@ impl Notifier {
         let values = vec![
             ("address", to.to_string()),
             ("percent", (u128::from(used) * 100 / u128::from(quota)).to_string()),
-            ("used", size(used, language)),
-            ("quota", size(quota, language)),
+            ("used", language.size(used)),
+            ("quota", language.size(quota)),
             ("url", self.url(account.domain, &format!("/accounts/{}/storage", account.username))),
         ];
         Some(Notice { to, about: Some(id), domain: account.domain, template: "quota-warning", values })
-    }
-}
-
-fn size(bytes: u64, language: Language) -> String {
-    let text = bytesize::ByteSize(bytes).display().iec().to_string();
-    match language {
-        Language::En => text,
-        Language::Fr => text.replace('.', ",").replace('B', "o"),
     }
 }

@@ -5,10 +5,9 @@
 //! - A notice is sent before it is recorded as sent. The mailbox ignores an exact repetition.
 //! - A record on which the directory fails delays only the notices of its own account.
 
-use crate::compose;
-use crate::generated::{language, translate};
+use crate::generated::{Texts, language, translate};
 use crate::notices::{Error, Notice, Notifier, text};
-use estafette_directory::{Account, Announcements, Change, CredentialChange, Language};
+use estafette_directory::{Account, Announcements, Change, CredentialChange};
 use estafette_mailbox::{Action, DeliveryId, Flags, NewMessage, Response, Target};
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_queue::EntryId;
@@ -101,13 +100,13 @@ impl Notifier {
             (account, own, directory.announcement_recipients(waiting), language)
         };
         let login = own.as_ref().map_or_else(|| account.username.to_string(), ToString::to_string);
-        let changes = describe(waiting, language);
+        let changes = describe(waiting, &language);
         let has_mailbox = waiting.events.iter().any(|event| event.had_mailbox);
         let mut result = Ok(());
         if let Some(to) = own.filter(|_| has_mailbox) {
             let notice = self.security_notice(&account, to, &login, &changes);
             let seed = format!("security notice {id} {} {}", last.sequence, last.time_ms);
-            result = self.store_in_inbox(id, &notice, language, &seed).await;
+            result = self.store_in_inbox(id, &notice, &language, &seed).await;
         }
         for to in recovery {
             match self.send(self.security_notice(&account, to, &login, &changes)).await {
@@ -130,7 +129,7 @@ impl Notifier {
         &self,
         account: AccountId,
         notice: &Notice,
-        language: Language,
+        language: &Texts,
         seed: &str,
     ) -> Result<(), String> {
         let Some(at) = self.mail.account_ref(account) else { return Ok(()) };
@@ -154,14 +153,14 @@ impl Notifier {
     }
 }
 
-fn describe(waiting: &Announcements, language: Language) -> String {
+fn describe(waiting: &Announcements, language: &Texts) -> String {
     let mut lines = Vec::new();
     for event in &waiting.events {
         lines.push(format!("- {}", translate(language, &format!("security-{}", event.change), &[])));
         lines.extend(event.addresses.iter().map(|address| format!("  {address}")));
         let by = if event.client.is_some() { "security-by-owner" } else { "security-by-other" };
         let client = event.client.map(|client| client.to_string()).unwrap_or_default();
-        let date = compose::date(event.time_ms);
+        let date = language.date(event.time_ms);
         lines.push(format!("  {}", translate(language, by, &[("date", &date), ("client", &client)])));
     }
     if waiting.omitted > 0 {
@@ -173,13 +172,11 @@ fn describe(waiting: &Announcements, language: Language) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-
     #[test]
     fn every_change_has_a_text() {
         for change in estafette_model::SecurityChange::ALL {
             let id = format!("security-{change}");
-            assert_ne!(translate(Language::En, &id, &[]), id);
+            assert_ne!(crate::generated::english(&id, &[]), id);
         }
     }
 }

@@ -1,15 +1,14 @@
 //! Translates a notice and builds its message.
 
 use crate::compose::header_address;
-use crate::generated::{Mail, Part, ServiceSender, translate};
+use crate::generated::{Mail, Part, ServiceSender, Texts, translate};
 use crate::notices::Notice;
-use estafette_directory::Language;
 use estafette_queue::EntryId;
 use estafette_storage::now_ms;
 use estafette_types::ForwardPath;
 
 /// Builds the message (RFC 5322).
-pub(crate) fn compose(notice: &Notice, language: Language, from: &ServiceSender, id: EntryId) -> Mail {
+pub(crate) fn compose(notice: &Notice, language: &Texts, from: &ServiceSender, id: EntryId) -> Mail {
     let values: Vec<_> = notice.values.iter().map(|(name, value)| (*name, value.as_str())).collect();
     let part = |name: &str| translate(language, &format!("{}-{name}", notice.template), &values);
     let body: String = part("body").lines().flat_map(|line| [line.trim_end(), "\r\n"]).collect();
@@ -29,8 +28,17 @@ mod tests {
         let to = Address::parse("a@example.org").unwrap();
         let notice = Notice { to, about: None, domain: None, template: "ticket-comment", values };
         let from = ServiceSender::postmaster("example.org");
-        let text =
-            String::from_utf8(compose(&notice, Language::En, &from, EntryId([1; 16])).1.concat()).unwrap();
+        let text = String::from_utf8(
+            compose(
+                &notice,
+                &Texts::load(estafette_directory::Language::EN, |_| None),
+                &from,
+                EntryId([1; 16]),
+            )
+            .1
+            .concat(),
+        )
+        .unwrap();
         let (header, _) = text.split_once("\r\n\r\n").unwrap();
         assert!(header.contains("Bcc:") && !header.contains("\nBcc:"), "{header}");
     }

@@ -99,6 +99,6 @@ impl Acceptor {
         let from =
             ServiceSender::of(&directory, &self.hostname().as_ref().unwrap_or(&notice.to.domain).to_ascii());
         let from = from.for_reader(&directory, about);
-        Some(NewBlob::of(text::compose(&notice, language, &from, id).1))
+        Some(NewBlob::of(text::compose(&notice, &language, &from, id).1))
     }
 }

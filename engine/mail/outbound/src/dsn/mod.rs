@@ -15,7 +15,7 @@ mod text;
 mod tests;
 
 use bytes::Bytes;
-use estafette_delivery::generated::Mail;
+use estafette_delivery::generated::{Mail, Texts};
 use estafette_directory::{Directory, Language};
 use estafette_queue::{DsnKind, Entry, EntryId, EntryKey, Recipient};
 use estafette_storage::{Blob, Error as StorageError};
@@ -46,12 +46,12 @@ pub(crate) struct Inputs<'a> {
     /// The time at which a delayed message expires, in ms since 1970.
     pub(crate) retry_until_ms: u64,
     /// The language of the subject and the explanation; see [`language`].
-    pub(crate) language: Language,
+    pub(crate) language: &'a Texts,
 }
 
 /// Returns the language of the sender if its domain is hosted, and English otherwise.
-pub(crate) fn language(directory: &Directory, entry: &Entry) -> Language {
-    let ReversePath::Address(sender) = &entry.reverse_path else { return Language::default() };
+pub(crate) fn language(directory: &Directory, entry: &Entry) -> Texts {
+    let ReversePath::Address(sender) = &entry.reverse_path else { return Texts::of(directory, Language::EN) };
     estafette_delivery::generated::language_at(directory, sender)
 }
 

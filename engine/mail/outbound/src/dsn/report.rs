@@ -26,7 +26,7 @@ pub(super) fn message(inputs: &Inputs<'_>, sender: &Address, returned: &Returned
     };
     let parts = vec![
         Part::unencoded_text(&text::text(inputs, &recipients, returned))
-            .field("Content-Language", inputs.language.as_str())
+            .field("Content-Language", inputs.language.tag().as_str())
             .field("Content-Description", "Notification"),
         Part::unencoded("message/delivery-status", vec![status.into()])
             .field("Content-Description", "Delivery report"),

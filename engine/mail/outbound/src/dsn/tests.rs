@@ -25,6 +25,8 @@ fn failed(text: &str) -> Queued {
     }
 }
 
+static ENGLISH: std::sync::LazyLock<Texts> = std::sync::LazyLock::new(|| Texts::load(Language::EN, |_| None));
+
 fn inputs<'a>(kind: DsnKind, entry: &'a Entry, indexes: &'a [u32]) -> Inputs<'a> {
     Inputs {
         kind,
@@ -34,7 +36,7 @@ fn inputs<'a>(kind: DsnKind, entry: &'a Entry, indexes: &'a [u32]) -> Inputs<'a>
         hostname: "mx.example.org",
         now_ms: 1_800_000_100_000,
         retry_until_ms: 1_800_432_000_000,
-        language: Language::En,
+        language: &ENGLISH,
     }
 }
 
@@ -124,26 +126,29 @@ fn a_failure() {
 fn the_cause_is_explained_in_the_language_of_the_domain() {
     let read = |language, kind, state, last: LastReply| {
         let entry = entry(vec![Queued { state, last: Some(last), ..failed("bob@example.net") }]);
-        let text = text(&Inputs { language, ..inputs(kind, &entry, &[0]) }, &whole());
+        let text = text(
+            &Inputs { language: &Texts::load(language, |_| None), ..inputs(kind, &entry, &[0]) },
+            &whole(),
+        );
         let parsed = MessageParser::default().parse(text.as_bytes()).unwrap();
         let body = parsed.body_text(0).unwrap();
         assert!(body.lines().all(|line| line.chars().count() <= 76), "{body}");
         format!("{} {}", parsed.subject().unwrap(), body.split_whitespace().collect::<Vec<_>>().join(" "))
     };
     let full = LastReply::new("mx.example.net", &Reply::new(452, (4, 2, 2), "Over quota".to_owned()));
-    let expired = read(Language::Fr, DsnKind::Failure, State::Expired, full.clone());
+    let expired = read(Language::FR, DsnKind::Failure, State::Expired, full.clone());
     assert!(expired.starts_with("Message non distribué "), "{expired}");
     assert!(
         expired.contains("destinataire est pleine. Prévenez") && expired.contains("452 4.2.2 Over quota")
     );
-    let delayed = read(Language::En, DsnKind::Delay, State::Pending, full);
+    let delayed = read(Language::EN, DsnKind::Delay, State::Pending, full);
     assert!(
         delayed.contains("until 2027-01-20 08:00 UTC.") && delayed.contains("mailbox is full."),
         "{delayed}"
     );
     assert!(!delayed.contains("again later"), "a delay needs no action");
     for (status, words) in [((5, 1, 2), "spelling of the domain"), ((5, 0, 0), "cancelled the delivery")] {
-        let failed = read(Language::En, DsnKind::Failure, State::Failed, LastReply::own(550, status, "Spam"));
+        let failed = read(Language::EN, DsnKind::Failure, State::Failed, LastReply::own(550, status, "Spam"));
         assert!(failed.contains(words), "{failed}");
     }
 }

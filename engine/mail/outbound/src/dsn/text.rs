@@ -1,11 +1,10 @@
-//! The subject and the human-readable part of a DSN, in English or French.
+//! The subject and the human-readable part of a DSN.
 //!
 //! The texts are the Fluent messages `dsn-*`. Each recipient gets the cause in plain words, then
 //! the reply itself.
 
 use super::{Inputs, Returned};
-use estafette_delivery::generated::translate;
-use estafette_directory::Language;
+use estafette_delivery::generated::{Texts, translate};
 use estafette_queue::{DsnKind, EntryId, LastReply, Recipient, State};
 use estafette_smtp::BounceClass;
 
@@ -30,9 +29,10 @@ pub(super) fn text(inputs: &Inputs<'_>, recipients: &[Recipient], returned: &Ret
         (DsnKind::Failure, Returned::Header(_)) => {
             wrapped("", &translate(language, "dsn-attached-headers", &[]))
         }
-        (DsnKind::Delay, _) => {
-            wrapped("", &translate(language, "dsn-retry-until", &[("date", &date(inputs.retry_until_ms))]))
-        }
+        (DsnKind::Delay, _) => wrapped(
+            "",
+            &translate(language, "dsn-retry-until", &[("date", &language.date(inputs.retry_until_ms))]),
+        ),
         (DsnKind::Success, _) => String::new(),
     };
     for recipient in recipients {
@@ -44,7 +44,7 @@ pub(super) fn text(inputs: &Inputs<'_>, recipients: &[Recipient], returned: &Ret
 }
 
 /// Returns the paragraphs about one recipient.
-fn explanation(language: Language, recipient: &Recipient) -> Vec<String> {
+fn explanation(language: &Texts, recipient: &Recipient) -> Vec<String> {
     if recipient.forwarded {
         let id = match recipient.state {
             State::Pending => "dsn-forward-delayed",
@@ -82,13 +82,6 @@ fn cause(reply: &LastReply) -> &'static str {
     }
 }
 
-/// Formats a time in a way that reads the same in every language.
-fn date(time_ms: u64) -> String {
-    let seconds = i64::try_from(time_ms / 1000).unwrap_or_default();
-    let time = time::OffsetDateTime::from_unix_timestamp(seconds).unwrap_or(time::OffsetDateTime::UNIX_EPOCH);
-    format!("{} {:02}:{:02} UTC", time.date(), time.hour(), time.minute())
-}
-
 /// Wraps a paragraph into indented lines that end with CRLF. Control characters separate words, so
 /// a quoted reply cannot start a line of its own.
 fn wrapped(indent: &str, paragraph: &str) -> String {
@@ -117,7 +110,7 @@ mod tests {
         let classes = [Recipient, Quota, Size, Policy, Reputation, Authentication, Tls, Connection, Other];
         for cause in classes.map(BounceClass::name).into_iter().chain(["domain", "cancelled", "loop"]) {
             for id in ["cause", "advice"].map(|part| format!("dsn-{part}-{cause}")) {
-                assert_ne!(translate(Language::En, &id, &[]), id);
+                assert_ne!(estafette_delivery::generated::english(&id, &[]), id);
             }
         }
     }

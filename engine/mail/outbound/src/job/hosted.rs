@@ -50,8 +50,12 @@ pub(super) fn pause_max_ms(entry: &Entry, results: &Results, now_ms: u64) -> u64
 }
 
 impl Context {
-    /// Returns whether a recipient of a remote order has moved here, or is about to.
+    /// Returns whether a recipient of a remote order has moved here, or is about to, or is no longer the
+    /// archive of its journal.
     pub(crate) fn has_moved(&self, order: &Order) -> bool {
+        if self.detour(&order.entry).is_some() {
+            return true;
+        }
         order
             .recipients()
             .any(|(index, to)| matches!(self.step(order, index, to), Step::Deliver | Step::Wait(SWITCHING)))

@@ -177,6 +177,7 @@ impl Job<'_> {
 
     async fn send_dsn(&self, entry: &Entry, kind: DsnKind, indexes: Vec<u32>) -> Result<Command, Error> {
         let schedule = &self.context.settings.schedule;
+        let language = dsn::language(&self.context.acceptor.directory().read(), entry);
         let inputs = Inputs {
             kind,
             key: self.key,
@@ -185,7 +186,7 @@ impl Job<'_> {
             hostname: &self.context.settings.hostname,
             now_ms: estafette_storage::now_ms(),
             retry_until_ms: schedule.end_ms(entry),
-            language: dsn::language(&self.context.acceptor.directory().read(), entry),
+            language: &language,
         };
         let returned = Returned::of(kind, entry, &self.body(entry)?)?;
         if let Some(mail) = dsn::compose(&inputs, &returned) {

@@ -2,10 +2,11 @@
 //!
 //! A job changes no queue row. It returns the commands that record its results, and the scheduler
 //! commits them. `local` serves local recipients and DSNs, and `remote` speaks SMTP. `hosted` first
-//! decides anew on the recipients in hosted domains.
+//! decides anew on the recipients in hosted domains, and `journal` on the archive of a report.
 
 mod gate;
 mod hosted;
+mod journal;
 mod local;
 mod remote;
 
@@ -148,9 +149,10 @@ impl Context {
             reach: Reach::Unknown,
             to_old_server: false,
         };
-        let end = match &order.lane.lane.destination {
-            Destination::Local => Box::pin(job.run_local()).await,
-            Destination::Remote { domain, via } => job.run_routed(domain, via.as_deref()).await,
+        let end = match (self.detour(&order.entry), &order.lane.lane.destination) {
+            (Some(detour), _) => Box::pin(job.take_detour(detour)).await,
+            (None, Destination::Local) => Box::pin(job.run_local()).await,
+            (None, Destination::Remote { domain, via }) => job.run_routed(domain, via.as_deref()).await,
         };
         Done { link: job.link.filter(|link| link.connection.is_open()), reach: job.reach, end }
     }
@@ -174,6 +176,7 @@ impl Context {
         let is_over = self.has_passed(key.shard, schedule.end_ms(entry));
         for (index, state, reply) in &mut results {
             let Some(recipient) = order.recipient(*index) else { continue };
+            *state = journal::state_after(entry, *state);
             // A waiting copy expires in its attempt, which first tells the owner of the mailbox.
             let is_waiting = matches!(entry.local_actions.get(&*index), Some(LocalAction::Wait(_)));
             if *state == State::Pending && !is_waiting && is_over {

@@ -398,6 +398,7 @@ impl Job<'_> {
         let queue_id = EntryId(self.order.entry.message);
         let known = self.order.recipients().zip(outcomes).filter_map(|(one, outcome)| Some((one, outcome?)));
         let results = known.map(|((index, recipient), (state, reply))| {
+            let state = super::journal::state_after(entry, state);
             let word = match state {
                 State::Pending => "deferred",
                 _ if state.is_delivered() => "sent",

@@ -105,6 +105,11 @@ impl Letter {
         Some(Box::pin(dav.inbound.get().check_composed("dav", submitter)).await)
     }
 
+    /// The `SCHEDULE-STATUS` that submission would give one recipient. Nothing is sent.
+    pub(super) async fn try_out(&self, dav: &Dav, author: &Author, to: &String) -> &'static str {
+        status_of(author, self.check(dav, author, to).await)
+    }
+
     /// Submits the letter once.
     async fn submit(&self, dav: &Dav, author: &Author, text: &str, to: &[String]) -> Outcome {
         let envelope = self.envelope(to)?;

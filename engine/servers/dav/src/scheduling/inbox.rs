@@ -4,6 +4,7 @@
 //! Invariants:
 //! - Only a message from the organizer of a stored meeting changes it, and only an attendee's copy.
 //! - Only a colleague's invitation adds a meeting. That of an outsider waits in the mailbox.
+//! - A room takes no message of an outsider, and answers the others at once.
 
 use super::shared::OTHERS_MAX;
 use super::{Origin, State, Stored};
@@ -146,6 +147,9 @@ impl Context {
         if !is_author(message.calendar()) || !found.iter().all(|stored| is_author(&stored.calendar)) {
             return Err(Condition::PRIVILEGES.failed("the author is not the organizer of the meeting"));
         }
+        if person.is_room() && !is_refresh {
+            return self.book(delivery, message, &found);
+        }
         if direct.is_none() && (found.is_empty() || person.owns(&delivery.author)) {
             return Err(not_found());
         }
@@ -201,7 +205,7 @@ impl Context {
         chosen.map_or_else(|| self.collection(Home::Calendars, DEFAULT), Ok)
     }
 
-    fn add_meeting(&self, text: String) -> Result<Vec<DocumentEdit>, Error> {
+    pub(super) fn add_meeting(&self, text: String) -> Result<Vec<DocumentEdit>, Error> {
         let calendar = Calendar::parse(&text)?;
         let collection = self.default_calendar(calendar.kind())?;
         let mut document = describe(&text, calendar.uid(), Some(&calendar));

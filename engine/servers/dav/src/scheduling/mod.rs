@@ -4,12 +4,13 @@
 //! This module plans a change. `outbox` stores and sends its messages, `job` finds the accounts that have
 //! some, `imip` mails them, and `inbox` applies them. `observer` finds those that arrive by mail, and
 //! `post` answers requests for busy times. `shared` has the rules for shared calendars, `deletion` those
-//! for deleted meetings and calendars, and `opened` serves the reader of a mail.
+//! for deleted meetings and calendars, `opened` serves the reader of a mail, and `room` books rooms.
 //!
 //! Invariants:
 //! - No message is sent for a change that was not stored, and none of a stored change is lost.
 //! - Each recipient gets the messages about one meeting in order, and a colleague gets each once.
-//! - A message reaches a colleague's calendar only after submission has accepted it as mail.
+//! - A message reaches a colleague's calendar only after submission has accepted it as mail. A room
+//!   gets no mail, but submission must accept it as a recipient.
 
 pub(crate) mod deletion;
 mod imip;
@@ -20,6 +21,7 @@ pub(crate) mod opened;
 mod outbox;
 pub(crate) mod people;
 mod post;
+mod room;
 pub(crate) mod shared;
 
 use crate::collection::{Collection, describe};

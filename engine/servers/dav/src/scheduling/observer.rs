@@ -172,6 +172,10 @@ async fn apply(dav: Arc<Dav>, arrival: Arrival) {
         if is_generated && authenticated.is_none() && dav.has_direct_route(&author, account) {
             continue;
         }
+        // Only a login shows that the author is a colleague, who may book a room.
+        if authenticated.is_some() && dav.person(account).is_room() {
+            continue;
+        }
         let delivery = Delivery { author: author.clone(), text: text.clone(), direct: None };
         if dav.deliver(account, delivery).await == itip::DEFERRED {
             tracing::warn!(%account, "cannot apply a mailed scheduling message");

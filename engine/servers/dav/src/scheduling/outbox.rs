@@ -271,8 +271,19 @@ impl Dav {
             yield_turn();
             !person.colleagues_at(to).is_empty()
         });
-        for (recipients, is_inside) in [(inside, true), (outside, false)] {
-            for (to, status) in message.letter.send(self, author, text, &recipients).await {
+        // Nobody reads the mail of a room, which would fill its quota.
+        let (rooms, inside): (Vec<_>, Vec<_>) = inside.into_iter().partition(|to| {
+            yield_turn();
+            message.has_status && person.reaches_only_a_room(to)
+        });
+        let mut inside = message.letter.send(self, author, text, &inside).await;
+        for room in rooms {
+            let status = message.letter.try_out(self, author, &room).await;
+            inside.push((room, status));
+        }
+        let outside = message.letter.send(self, author, text, &outside).await;
+        for (statuses, is_inside) in [(inside, true), (outside, false)] {
+            for (to, status) in statuses {
                 match status {
                     itip::DEFERRED => message.unmailed.push(to),
                     itip::SENT if is_inside && message.has_status => message.undelivered.push(to),

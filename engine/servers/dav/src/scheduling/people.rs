@@ -6,7 +6,7 @@
 
 use crate::Dav;
 use crate::context::Context;
-use estafette_directory::{Directory, Poster, SenderPattern};
+use estafette_directory::{AccountKind, Directory, Poster, SenderPattern};
 use estafette_mailbox::ObjectKind;
 use estafette_mailstore::MailStore;
 use estafette_types::{AccountId, Address};
@@ -44,6 +44,19 @@ impl Person<'_> {
     /// Whether an address is the account's own. Grants to send as others do not count.
     pub(crate) fn owns(self, address: &str) -> bool {
         Address::parse(address).is_ok_and(|address| self.mail.directory().read().owns(self.account, &address))
+    }
+
+    pub(crate) fn is_room(self) -> bool {
+        self.mail.directory().read().kind_of(self.account) == AccountKind::Room
+    }
+
+    /// Whether an address is that of a room which passes its mail on to nobody.
+    pub(crate) fn reaches_only_a_room(self, address: &str) -> bool {
+        let Some(account) = self.colleague_at(address) else { return false };
+        let is_alone = self.colleagues_at(address) == [account];
+        let directory = self.mail.directory().read();
+        let Some(room) = directory.account(account) else { return false };
+        is_alone && room.kind() == AccountKind::Room && room.forwarding.is_none() && room.group.is_none()
     }
 
     pub(crate) fn may_send_as(self, address: &str) -> bool {
@@ -84,7 +97,8 @@ impl Person<'_> {
         accounts
     }
 
-    /// Whether `group` reaches `address`; `None` if the group is not one of the account's customer.
+    /// Whether `group` reaches `address`, or a team mailbox of which that is a member; `None` if the group
+    /// is not one of the account's customer.
     pub(crate) fn is_member(self, group: &str, address: &str) -> Option<bool> {
         let group = Address::parse(group).ok()?;
         let directory = self.mail.directory().read();
@@ -94,8 +108,11 @@ impl Person<'_> {
         }
         let (accounts, outside) = directory.members(&group).unwrap_or_default();
         let owners = Address::parse(address).map(|address| directory.owners(&address)).unwrap_or_default();
+        let is_reached = |owner: &AccountId| {
+            accounts.iter().any(|account| account == owner || directory.acts_for(*account, *owner))
+        };
         Some(
-            owners.iter().any(|owner| accounts.contains(owner))
+            owners.iter().any(is_reached)
                 || outside.iter().any(|member| member.to_string().eq_ignore_ascii_case(address)),
         )
     }

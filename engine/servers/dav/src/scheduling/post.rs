@@ -48,18 +48,27 @@ impl Context {
         Ok(())
     }
 
+    /// The calendars whose events keep the account busy (RFC 6638 §9.1).
+    pub(super) fn opaque_calendars(&self) -> Result<Vec<Collection>, Error> {
+        let mut all = self.collections(Home::Calendars)?;
+        all.retain(|calendar| {
+            let transparency = calendar.properties.child(CALDAV, "schedule-calendar-transp");
+            calendar.is_writable()
+                && transparency.is_none_or(|one| one.child(CALDAV, "transparent").is_none())
+        });
+        Ok(all)
+    }
+
     /// Answers with the record of the account's busy [`Period`]s (RFC 6638 §9.1). The event with the UID
     /// `masked` does not count.
     pub(crate) fn busy_times(&self, range: TimeRange, masked: Option<&str>) -> Result<Answer, Error> {
         let mut periods = Vec::new();
         let masked = masked.map(|uid| digest(uid.as_bytes()));
-        for calendar in self.collections(Home::Calendars)?.iter().filter(|one| one.is_writable()) {
-            let transparency = calendar.properties.child(CALDAV, "schedule-calendar-transp");
-            if transparency.is_none_or(|one| one.child(CALDAV, "transparent").is_none()) {
-                let mut members = calendar.documents(self)?;
-                members.retain(|(_, document)| Some(document.key) != masked);
-                self.add_busy((calendar, &members), (range, calendar.zone().as_ref()), &mut periods)?;
-            }
+        for calendar in &self.opaque_calendars()? {
+            let mut members = calendar.documents(self)?;
+            members.retain(|(_, document)| Some(document.key) != masked);
+            let zone = self.room_zone().or_else(|| calendar.zone());
+            self.add_busy((calendar, &members), (range, zone.as_ref()), &mut periods)?;
         }
         if periods.len() > COLLEAGUE_PERIODS_MAX {
             return Err(Condition::LIMITS.failed("too many events; ask for a shorter time range"));

@@ -1,6 +1,6 @@
 //! `Email/get`, `Email/parse` and `Thread/get` (RFC 8621 §4.2, §4.9 and §3.1).
 
-use super::keywords_of;
+use super::{authors, keywords_of};
 use crate::blob::Content;
 use crate::context::Context;
 use crate::error::{OrFail, message_unavailable};
@@ -41,7 +41,7 @@ pub(super) fn find(view: &AccountView, id: &str) -> Result<Option<Email>, Error>
 /// Returns the requested properties of an email, and its `id`.
 pub(super) fn render(context: &Context, email: &Email, shape: &Shape) -> Result<Object, Error> {
     let blob = BlobId::of(BlobRoot::Email(email.id.0));
-    let metadata: [(&str, &dyn Fn() -> Value); 7] = [
+    let metadata: [(&str, &dyn Fn() -> Value); 8] = [
         ("id", &|| Id::Email.of(email.id.0).into()),
         ("blobId", &|| blob.to_string().into()),
         ("threadId", &|| Id::Thread.of(email.thread.0).into()),
@@ -49,9 +49,13 @@ pub(super) fn render(context: &Context, email: &Email, shape: &Shape) -> Result<
         ("keywords", &|| as_set(keywords_of(&email.flags))),
         ("size", &|| email.size.into()),
         ("receivedAt", &|| estafette_jmap::date::utc(email.received_ms).into()),
+        ("draftBy", &|| authors::draft_by(context, email)),
     ];
     let wanted = metadata.into_iter().filter(|(name, _)| *name == "id" || shape.has(name));
-    let properties: Object = wanted.map(|(name, value)| (name.to_owned(), value())).collect();
+    let mut properties: Object = wanted.map(|(name, value)| (name.to_owned(), value())).collect();
+    if shape.has("sentBy") {
+        properties.insert("sentBy".to_owned(), authors::sent_by(context, email)?);
+    }
     let mut properties = object(context.budget.charge(properties.into())?);
     let summary = if shape.needs_message() {
         cold::summary(context.mail().store(), context.at, email.id).or_fail()?

@@ -1,5 +1,6 @@
 //! Emails, threads and search snippets (RFC 8621 §3 to §5).
 
+mod authors;
 pub(crate) mod destroyed;
 mod get;
 mod query;

@@ -49,14 +49,19 @@ impl Jmap {
     }
 
     /// The description of an account in which the user has `rights`.
-    fn shared_account(&self, user: User, name: &str, rights: &MailRights) -> Value {
+    fn shared_account(&self, user: User, id: AccountId, name: &str, rights: &MailRights) -> Value {
+        let is_team = self.mail.directory().read().acts_for(id, user.account);
+        let of_team = is_team.then_some([Capability::Vacation, Capability::Quota]);
         let sending = shared::may_send(rights).then_some([Capability::Submission, Capability::Mdn]);
         let offered = [Capability::Core, Capability::Mail, Capability::Webmail];
         let mut capabilities = Object::new();
-        for capability in offered.into_iter().chain(sending.into_iter().flatten()) {
+        for capability in offered.into_iter().chain([sending, of_team].into_iter().flatten().flatten()) {
             let mut properties = self.capability(capability, user).1;
             if let Some(may_create) = properties.get_mut("mayCreateTopLevelMailbox") {
                 *may_create = (!user.is_read_only && rights.whole().has(Rights::CREATE)).into();
+            }
+            if is_team && capability == Capability::Webmail {
+                properties = json!({"isTeam": true});
             }
             capabilities.insert(capability.uri().to_owned(), properties);
         }
@@ -71,7 +76,8 @@ impl Jmap {
     pub(super) fn session_state(&self, user: User) -> String {
         let facts =
             (self.username(user), user.is_read_only, self.message_max_bytes(), env!("CARGO_PKG_VERSION"));
-        format!("{:x}", crate::digest(&format!("{facts:?}{:?}", self.shared_accounts(user))))
+        let teams = self.mail.directory().read().teams_acted_for(user.account);
+        format!("{:x}", crate::digest(&format!("{facts:?}{teams:?}{:?}", self.shared_accounts(user))))
     }
 
     /// The properties of a capability for the server, and for the account; null if no account has it.
@@ -149,7 +155,7 @@ impl Jmap {
         });
         let mut accounts = Object::from_iter([(account, own)]);
         for (id, name, rights) in self.shared_accounts(user) {
-            accounts.insert(Id::Account.of(id.0), self.shared_account(user, &name, &rights));
+            accounts.insert(Id::Account.of(id.0), self.shared_account(user, id, &name, &rights));
         }
         let session = json!({
             "capabilities": of_server,

@@ -4,6 +4,7 @@
 //! - An email or a mailbox that the guest does not see yields the error of one that does not exist.
 //! - An edit of an email becomes [`Edit::UpdateCopies`]. It then touches no copy that the guest does not
 //!   see, even if the owner has just made one, and it does not train the spam filter.
+//! - The edits of a team's member are those of the owner instead, except for the subscriptions.
 
 use super::may_send;
 use crate::context::Context;
@@ -19,7 +20,13 @@ pub(crate) fn permit(context: &Context, edits: Vec<Edit>) -> Result<Vec<Result<E
     // The outcome of a submission is recorded even after the request's time is up.
     let view = context.mail().account_view(context.at).or_fail()?.restricted(rights);
     let mut guard = Guard { rights, view, moved: BTreeMap::new() };
-    Ok(edits.into_iter().map(|edit| guard.permit(edit)).collect())
+    let is_member = context.is_member();
+    let check = |edit: Edit| match edit {
+        Edit::UpdateMailbox { subscribed: Some(_), .. } => guard.permit(edit),
+        _ if is_member => Ok(edit),
+        _ => guard.permit(edit),
+    };
+    Ok(edits.into_iter().map(check).collect())
 }
 
 /// The rights that setting or removing these flags needs.

@@ -57,9 +57,11 @@ pub(crate) fn no_account() -> Error {
 }
 
 /// Whether a guest may call a method. One that is not named here concerns only the owner.
-fn is_offered(method: &str, rights: &MailRights) -> bool {
+fn is_offered(context: &Context, method: &str, rights: &MailRights) -> bool {
     match method.split_once('/').unwrap_or_default() {
+        ("VacationResponse" | "Quota", _) => context.is_member(),
         ("Identity" | "EmailSubmission", _) | ("MDN", "send") | ("Email", "unsubscribe") => may_send(rights),
+        ("SignatureTemplate", _) => may_send(rights),
         ("Mailbox" | "Thread" | "Email" | "SearchSnippet" | "Snooze", _) => true,
         ("MDN", "parse") | ("Blob", "copy") => true,
         _ => false,
@@ -92,7 +94,7 @@ pub(crate) fn enter(
     arguments: Fields,
 ) -> Result<(Fields, Option<String>), Error> {
     let Some(rights) = &context.rights else { return Ok((arguments, None)) };
-    if !is_offered(method, rights) {
+    if !is_offered(context, method, rights) {
         return Err(Error::new(
             "accountNotSupportedByMethod",
             format!("the account does not share {method}"),

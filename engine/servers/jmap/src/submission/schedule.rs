@@ -73,7 +73,8 @@ impl Times {
             Err(StoreError::Relocated | StoreError::Refused(Refusal::NoAccount)) => None,
             view => Some(view.or_fail()?),
         };
-        let Some(view) = view.inspect(|view| jmap.pusher.notice(view)).filter(|view| state_of(view) > 0)
+        let Some(view) =
+            view.inspect(|view| jmap.pusher.notice(jmap, view)).filter(|view| state_of(view) > 0)
         else {
             self.states.remove(&at);
             self.due.remove(&at);

@@ -64,6 +64,10 @@ fn submit(context: &Context, record: &Record) -> Result<Result<String, Rejected>
     let team =
         context.mail().team_of(account, &envelope.reverse_path).filter(|team| *team != context.at.account);
     let copy = team.map(|team| (team, blob.clone()));
+    // A redirected message is another's, and so is its email.
+    let is_of_guest = record.guest.is_some() && record.redirect.is_none();
+    let at = context.at;
+    let email = EmailId(record.email);
     let message = StoredMessage { account, client: record.client, envelope, blob, is_author_verified };
     let inbound = context.jmap.inbound.get();
     let stage = record.stage.clone();
@@ -73,7 +77,10 @@ fn submit(context: &Context, record: &Record) -> Result<Result<String, Rejected>
         };
         let reply = inbound.submit(message, queue_id).await?;
         if let Some((team, blob)) = copy {
-            mail.file_sent(team, queue_id, blob).await;
+            mail.file_sent(team, account, queue_id, blob).await;
+        }
+        if is_of_guest {
+            mail.record_sent_by(at, email, held.hash, account).await;
         }
         Ok(reply)
     })
@@ -321,9 +328,9 @@ fn notify(context: &Context, record: &Record, queue_id: [u8; 16], reply: &str) -
         let account = context.at.account;
         language(&directory, Some(account), directory.account(account).and_then(|account| account.domain))
     };
-    let date = estafette_jmap::date::utc(record.send_ms);
+    let date = language.date(record.send_ms);
     let text =
-        |id| translate(language, id, &[("date", &date), ("recipients", &recipients), ("reply", reply)]);
+        |id| translate(&language, id, &[("date", &date), ("recipients", &recipients), ("reply", reply)]);
     let from = {
         let directory = context.jmap.mail.directory().read();
         context.jmap.notifier.sender(&directory).for_reader(&directory, Some(context.at.account))
@@ -332,7 +339,7 @@ fn notify(context: &Context, record: &Record, queue_id: [u8; 16], reply: &str) -
         .compose(
             &format!("{:032x}", u128::from_be_bytes(queue_id)),
             now_ms(),
-            language,
+            &language,
             &text("not-sent-subject"),
         )
         .finish(Part::text(&(text("not-sent-body") + "\n")));

@@ -9,9 +9,9 @@
 //! - A message is recorded after it was accepted. A new leader can therefore repeat it, but never omits it.
 //! - The changes during a push, a pause or a rate limit are combined into one message.
 
-use super::PUSH_INTERVAL;
 use super::plan::{self, Results};
 use super::post::{Posted, post};
+use super::{PUSH_INTERVAL, teams};
 use crate::context::Context;
 use crate::{Jmap, User};
 use estafette_jmap::Error;
@@ -49,15 +49,18 @@ struct Accounts {
 }
 
 pub(crate) fn start(jmap: &Arc<Jmap>, jobs: &mut Jobs) {
+    teams::serve(jmap);
     let job = Job::every("jmap-push", TICK);
     jobs.add_with_state(job, jmap, |jmap, accounts| Box::pin(supervise(jmap, accounts)));
 }
 
 async fn supervise(jmap: Arc<Jmap>, accounts: &mut Accounts) -> JobResult {
+    teams::wake_members(&jmap);
     let mut found = std::mem::take(&mut *jmap.pusher.found.lock());
     while let Some(ended) = accounts.tasks.try_join_next() {
         // After a panic the account of the task is unknown. Each account is found again when it changes.
         let (at, empty) = ended.inspect_err(|_| *accounts = Accounts::default())?;
+        jmap.pusher.teams.forget(at.account);
         accounts.empty.extend(empty.map(|state| (at, state)));
         if let Some(state) = accounts.followed.remove(&at).flatten() {
             found.entry(at).or_insert(state);
@@ -117,6 +120,7 @@ impl Follower {
     /// Pushes until the account leaves this node's care, or has no subscription in the returned state.
     async fn run(mut self) -> Option<u64> {
         let watch = self.jmap.mail.watch_account(self.at.account);
+        let of_teams = self.jmap.pusher.teams.listen(self.at.account);
         while self.is_responsible() {
             // Boxed, so that a waiting task is small.
             let round = Box::pin(self.round()).await;
@@ -125,7 +129,10 @@ impl Follower {
                 Ok(Round::Limited) => sleep(PUSH_INTERVAL).await,
                 Ok(Round::Until(time)) => {
                     sleep(TICK).await;
-                    let _ = timeout_at(time, watch.changed()).await;
+                    tokio::select! {
+                        _ = timeout_at(time, watch.changed()) => {}
+                        () = of_teams.notified() => {}
+                    }
                 }
                 Err(error) => {
                     tracing::debug!(account = %self.at.account, %error, "push postponed");

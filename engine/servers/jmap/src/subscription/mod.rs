@@ -14,6 +14,7 @@
 mod follow;
 mod plan;
 mod post;
+mod teams;
 
 pub(crate) use follow::start;
 pub(crate) use post::server_key;
@@ -66,6 +67,7 @@ pub(crate) struct Pusher {
     creations: RateLimit,
     pushes: RateLimit,
     identity: post::Identity,
+    teams: teams::Teams,
     /// The accounts that may have subscriptions and that `follow` has yet to look at, each with the
     /// state of its subscriptions.
     found: Mutex<BTreeMap<AccountRef, u64>>,
@@ -79,12 +81,14 @@ impl Pusher {
             creations: RateLimit::new("push-subscriptions", CREATION_BURST, CREATION_INTERVAL),
             pushes: RateLimit::new("push-rate", PUSH_BURST, PUSH_INTERVAL),
             identity: post::Identity::default(),
+            teams: teams::Teams::default(),
             found: Mutex::default(),
         }
     }
 
     /// Takes note of an account in a shard that this node leads. It reads no row.
-    pub(crate) fn notice(&self, view: &AccountView) {
+    pub(crate) fn notice(&self, jmap: &Jmap, view: &AccountView) {
+        self.teams.notice(jmap, view);
         let state = view.states().of(SUBSCRIPTIONS);
         if state > 0 {
             self.found.lock().insert(view.at(), state);
@@ -140,12 +144,20 @@ impl Record {
         serde_json::from_slice(&jmap.mail.directory().data_key().open(&sealed).ok()?).ok()
     }
 
+    fn wants(&self, name: &str) -> bool {
+        self.types.as_ref().is_none_or(|all| all.iter().any(|one| one == name))
+    }
+
+    /// What the URL has accepted once it has these states too. Its positions in teams stay.
+    fn after(&self, states: &States) -> Sent {
+        self.sent.clone().into_iter().flatten().chain(as_sent(states)).collect()
+    }
+
     /// The states of the wanted types that the URL has not accepted yet.
     fn changed(&self, states: &States) -> States {
-        let is_wanted = |name: &str| self.types.as_ref().is_none_or(|all| all.iter().any(|one| one == name));
         let mut changed = states.clone();
         changed.retain(|name, state| {
-            is_wanted(name) && self.sent.as_ref().is_some_and(|sent| sent.get(*name) != Some(&*state))
+            self.wants(name) && self.sent.as_ref().is_some_and(|sent| sent.get(*name) != Some(&*state))
         });
         changed
     }

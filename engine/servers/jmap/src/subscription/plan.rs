@@ -4,7 +4,8 @@
 //! credentials.
 
 use super::post::Message;
-use super::{KIND, Record, SUBSCRIPTIONS, Sent, Target, as_sent, commit, stored};
+use super::teams::{self, TeamChange};
+use super::{KIND, Record, SUBSCRIPTIONS, Sent, Target, commit, stored};
 use crate::context::Context;
 use crate::error::OrFail;
 use crate::states::{self, States};
@@ -16,7 +17,7 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-const DELIVERY: &str = "EmailDelivery";
+pub(super) const DELIVERY: &str = "EmailDelivery";
 /// The most new emails that are examined for one push. The rest follows in the next.
 const EXAMINED_MAX: usize = 1000;
 /// The most emails in one push, and the longest sender and subject in bytes. Together they keep a
@@ -24,7 +25,7 @@ const EXAMINED_MAX: usize = 1000;
 const ANNOUNCED_MAX: usize = 5;
 const TEXT_MAX_BYTES: usize = 160;
 /// An email that was received longer ago, in ms, has been imported or restored, and is not announced.
-const NEW_MAX_MS: u64 = 24 * 3600 * 1000;
+pub(super) const NEW_MAX_MS: u64 = 24 * 3600 * 1000;
 
 /// For each subscription, the states that it has reached, or `None` if it has ended.
 pub(super) type Results = BTreeMap<u64, Option<Sent>>;
@@ -57,8 +58,16 @@ pub(super) fn plan(context: &mut Context, paused: &BTreeSet<u64>) -> Result<Plan
     let mut plan = Plan { state, ids, pushes: Vec::new(), results: Results::new() };
     let is_due = |id: u64, record: &Record| !paused.contains(&id) && !record.changed(&states).is_empty();
     let credentials = jmap.pusher.sign_ins.fingerprints(view.at().account);
+    let mut of_teams = BTreeMap::new();
+    // The account's own mail comes first, because the shard of a team may be slow. Recording the results
+    // leads to another round.
     if all.iter().all(|(id, record)| record.is_alive(&view, &credentials) && !is_due(*id, record)) {
-        return Ok(plan);
+        for (id, record) in all.iter().filter(|(id, _)| !paused.contains(id)) {
+            of_teams.extend(teams::next_change(context, record)?.map(|change| (*id, change)));
+        }
+        if of_teams.is_empty() {
+            return Ok(plan);
+        }
     }
     context.directory_barrier()?;
     let sign_ins = Arc::clone(&jmap.pusher.sign_ins);
@@ -67,14 +76,18 @@ pub(super) fn plan(context: &mut Context, paused: &BTreeSet<u64>) -> Result<Plan
     for (id, record) in all {
         match record.target(&jmap).filter(|_| record.is_alive(&view, &credentials)) {
             None => drop(plan.results.insert(id, None)),
-            Some(_) if !is_due(id, &record) => {}
+            Some(target) if !is_due(id, &record) => {
+                if let Some(change) = of_teams.remove(&id) {
+                    plan.add_of_team(context, id, change, target);
+                }
+            }
             Some(target) if record.announces_mail => plan.announce(context, &view, (id, &record), target)?,
             Some(target) => {
                 let changed = record.changed(&states);
                 let payload = state_change(&view, &changed);
                 let is_urgent = changed.contains_key(DELIVERY);
                 let message = Message { target, payload, is_urgent };
-                plan.pushes.push(Push { id, message, sent: as_sent(&states) });
+                plan.pushes.push(Push { id, message, sent: record.after(&states) });
             }
         }
     }
@@ -86,6 +99,18 @@ fn state_change(view: &AccountView, changed: &States) -> Value {
 }
 
 impl Plan {
+    /// This follows the barrier, so a member who has just been removed gets nothing.
+    fn add_of_team(&mut self, context: &Context, id: u64, change: TeamChange, target: Target) {
+        let TeamChange { team, payload, sent } = change;
+        let is_member = context.mail().directory().read().acts_for(team, context.at.account);
+        match payload {
+            Some(payload) if is_member => {
+                self.pushes.push(Push { id, message: Message { target, payload, is_urgent: true }, sent });
+            }
+            _ => drop(self.results.insert(id, Some(sent))),
+        }
+    }
+
     /// A browser must show a notification for each push, so other emails than new ones cause none.
     fn announce(
         &mut self,
@@ -96,29 +121,33 @@ impl Plan {
     ) -> Result<(), Error> {
         let since = record.sent.as_ref().and_then(|sent| sent.get(DELIVERY)?.parse::<u64>().ok());
         let is_wanted = crate::settings::wants_notifications(context.mail(), view.at().account);
-        let (state, emails) = new_mail(view, since.filter(|_| is_wanted))?;
+        let (state, emails) =
+            new_mail(view, since.filter(|_| is_wanted), now_ms().saturating_sub(NEW_MAX_MS))?;
         let changed = States::from([(DELIVERY, state.to_string())]);
         if emails.is_empty() {
-            self.results.insert(id, Some(as_sent(&changed)));
+            self.results.insert(id, Some(record.after(&changed)));
             return Ok(());
         }
         let mut payload = object(state_change(view, &changed));
         payload.insert("newMail".to_owned(), emails.into_iter().map(|one| summary(context, one)).collect());
         let message = Message { target, payload: payload.into(), is_urgent: true };
-        self.pushes.push(Push { id, message, sent: as_sent(&changed) });
+        self.pushes.push(Push { id, message, sent: record.after(&changed) });
         Ok(())
     }
 }
 
 /// Finds the latest unread emails that have reached the inbox since a state, oldest first. Returns them
 /// with the state up to which it has looked.
-fn new_mail(view: &AccountView, since: Option<u64>) -> Result<(u64, Vec<u64>), Error> {
+pub(super) fn new_mail(
+    view: &AccountView,
+    since: Option<u64>,
+    oldest_ms: u64,
+) -> Result<(u64, Vec<u64>), Error> {
     let changes = since.map_or(Ok(None), |since| view.changes(DataType::Delivery, since, EXAMINED_MAX));
     let Some(changes) = changes.or_fail()? else {
         return Ok((view.states().of(DataType::Delivery), Vec::new()));
     };
     let inbox = view.mailboxes().or_fail()?.into_iter().find(|one| one.path.is_inbox()).map(|one| one.id);
-    let oldest_ms = now_ms().saturating_sub(NEW_MAX_MS);
     let is_new = |email: Email| {
         email.copies.iter().any(|(mailbox, _)| Some(*mailbox) == inbox)
             && !email.flags.system.has(SystemFlags::SEEN)
@@ -140,7 +169,7 @@ fn shortened(text: &str) -> String {
 }
 
 /// The sender and subject of an email. They are empty if the message cannot be read.
-fn summary(context: &mut Context, id: u64) -> Value {
+pub(super) fn summary(context: &mut Context, id: u64) -> Value {
     let id = Id::Email.of(id);
     let arguments = Fields::arguments(object(json!({"ids": [id], "properties": ["from", "subject"]})));
     let response = Value::from(crate::email::get(context, arguments).unwrap_or_default());
@@ -178,8 +207,9 @@ mod tests {
             let text = shortened(&filler.repeat(5000));
             let email = json!({"id": Id::Email.of(u64::MAX), "sender": text, "subject": text});
             let changed = json!({Id::Account.of(u64::MAX): {DELIVERY: u64::MAX.to_string()}});
-            let all =
-                json!({"@type": "StateChange", "changed": changed, "newMail": vec![email; ANNOUNCED_MAX]});
+            let team = json!({"accountId": Id::Account.of(u64::MAX), "name": "x".repeat(64)});
+            let emails = vec![email; ANNOUNCED_MAX];
+            let all = json!({"@type": "StateChange", "changed": changed, "newMail": emails, "team": team});
             assert!(all.to_string().len() <= PAYLOAD_MAX_BYTES, "{filler:?}");
         }
     }

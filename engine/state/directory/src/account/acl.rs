@@ -206,13 +206,15 @@ impl Directory {
     }
 
     /// Checks that the grants of `owner` to a grantee can be made, and are in force. Whoever makes a
-    /// grant, the permission is that of the owner.
+    /// grant, the permission is that of the owner. A team mailbox or a room needs none.
     ///
     /// # Errors
     /// [`Denial::NotPermitted`] without the permission, and [`Denial::NoDirectory`] for `anyone` in a
     /// domain whose directory is off.
     pub fn may_share_with(&self, owner: AccountId, grantee: Grantee) -> Result<(), Refusal> {
-        self.permit(owner, Permission::Share)?;
+        if self.kind_of(owner) == crate::AccountKind::Person {
+            self.permit(owner, Permission::Share)?;
+        }
         let domain = self.account(owner).and_then(|account| account.domain);
         if grantee == Grantee::Anyone && !domain.is_some_and(|domain| self.knows_anyone(domain)) {
             return Err(Denial::NoDirectory.into());

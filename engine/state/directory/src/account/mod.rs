@@ -5,6 +5,7 @@ pub(crate) mod decide;
 pub(crate) mod declines;
 pub(crate) mod forwards;
 pub(crate) mod imap_import;
+pub(crate) mod kind;
 pub(crate) mod owner;
 pub(crate) mod pause;
 pub(crate) mod scripts;

@@ -125,6 +125,12 @@ impl Draft<'_> {
         }
         let disabled = self.writes.iter().filter_map(|write| match write {
             Write::Put(Record::Account(id, new)) if new.disabled => Some(*id),
+            // The person has left, and the mail now belongs to the members.
+            Write::Put(Record::Account(id, new))
+                if !new.has_login() && directory.account(*id).is_some_and(|old| old.has_login()) =>
+            {
+                Some(*id)
+            }
             Write::Put(Record::LdapLink(id, new)) if new.has_left => Some(*id),
             _ => None,
         });

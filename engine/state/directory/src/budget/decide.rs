@@ -41,12 +41,14 @@ fn is_exempt(command: &Command) -> bool {
         Change::SetSendAs { granted, .. } => !granted,
         Change::ChangeMembers { add, .. } => add.is_empty(),
         Change::List(crate::ListChange::MailingList { .. }) => true,
+        Change::Team(crate::TeamChange::Update { add, .. }) => add.is_empty(),
         Change::SetBcc { to, .. } => to.is_empty(),
+        Change::Hosting(crate::HostingChange::Signature { template, .. }) => template.is_none(),
         // Credentials and keys.
         Change::SetPassword { .. } | Change::Credential(_) | Change::Dkim { .. } | Change::Ldap(..)
         // Holds, limits, roles and switches.
         | Change::HoldSending { .. } | Change::HoldMailing { .. } | Change::ConfirmMailing { .. }
-        | Change::ReleaseSending { .. } | Change::ChangeAccountLimits { .. }
+        | Change::ReleaseSending { .. } | Change::LegalHold(..) | Change::ChangeAccountLimits { .. }
         | Change::ChangeDomainSending { .. } | Change::ChangeCustomerLimits { .. }
         | Change::SetCustomerPool(..) | Change::Permissions(_) | Change::Role(_) | Change::Customer(_)
         | Change::ChangeDomain { .. } | Change::ChangeAccount { .. } | Change::SetServices { .. }

@@ -24,6 +24,7 @@ impl Change {
             Change::PublishDns(change) => change.replaced.is_empty(),
             Change::Claim(crate::ClaimChange::NoteMx { .. })
             | Change::DataKey(crate::DataKeyChange::Reseal(_))
+            | Change::LegalHold(_, crate::LegalHoldChange::Measure(_))
             | Change::Shard(_, crate::ShardChange::SetAvailable(_)) => true,
             _ => self.is_webmail_preference(),
         }
@@ -40,6 +41,10 @@ impl Change {
             Change::Migration(change) => change.code(),
             Change::Webhook(change) => change.code(),
             Change::List(change) => change.code(),
+            Change::SetRetention(crate::Owner::Customer(_), _) => "customer.retention",
+            Change::SetRetention(crate::Owner::Domain(_), _) => "domain.retention",
+            Change::SetRetention(crate::Owner::Account(_), _) => "account.retention",
+            Change::Team(change) => change.code(),
             Change::Ldap(_, change) => change.code(),
             Change::OpenId(change) => change.code(),
             Change::Erasure(crate::Owner::Account(_), _) => "account.erase",
@@ -118,6 +123,7 @@ impl Change {
             Change::RememberRepository(_) => "backup.adopt",
             Change::Restore(change) => change.code(),
             Change::DataKey(change) => change.code(),
+            Change::LegalHold(_, change) => change.code(),
         }
     }
 }

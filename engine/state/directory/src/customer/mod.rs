@@ -227,11 +227,13 @@ impl Directory {
         self.domains_of_customer(id).filter_map(|domain| self.domains.get(&domain))
     }
 
-    /// The usage of all domains of a customer that counts in its plan.
+    /// The usage of all domains of a customer that counts in its plan. The deleted data of accounts under
+    /// legal hold takes storage as a quota does.
     pub(crate) fn customer_usage(&self, customer: &Customer) -> Usage {
         let add =
             |sum: Usage, entry: &DomainEntry| sum.plus(entry.usage).plus(Usage::of_domain(&entry.record));
-        let total = self.customer_entries(customer.id).fold(Usage::default(), add);
+        let preserved = Usage { quota_bytes: self.legal_hold_bytes(customer.id), ..Usage::default() };
+        let total = self.customer_entries(customer.id).fold(preserved, add);
         let administrator = self.customer_administrator(customer.id).and_then(|id| self.account(id));
         self.plan(customer.plan).zip(administrator).map_or(total, |(plan, one)| plan.counted(total, one))
     }

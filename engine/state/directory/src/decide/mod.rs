@@ -288,9 +288,7 @@ impl Directory {
                 self.need_account(id)?.username.to_string()
             }
         };
-        if command.change.format() > self.format() {
-            return Err(Refusal::FormatNotActive { format: command.change.format() });
-        }
+        self.need_format(command.change.format())?;
         let audit = self.audit_draft(&command.change);
         let by_operator = match command.actor {
             _ if matches!(&command.change, Change::Ldap(_, change) if change.is_of_sync()) => false,
@@ -326,6 +324,8 @@ impl Directory {
         if matches!(command.change, Change::DataKey(_)) {
             return Ok((draft, reply));
         }
+        draft.check_logins(&command.change)?;
+        draft.check_legal_holds()?;
         draft.track_roles(&command.change)?;
         draft.check_member_senders(command)?;
         draft.track_restrictions(command)?;
@@ -369,6 +369,11 @@ impl Directory {
             parent: domain.map(|domain| self.root_of(domain)),
             ..AuditDraft::default()
         }
+    }
+
+    /// Refuses a value that a replica with an older cluster format could not read.
+    pub(crate) fn need_format(&self, format: u32) -> Result<(), Refusal> {
+        if format > self.format() { Err(Refusal::FormatNotActive { format }) } else { Ok(()) }
     }
 
     pub(crate) fn need_account(&self, id: AccountId) -> Result<&Arc<Account>, Refusal> {
@@ -433,7 +438,8 @@ impl Draft<'_> {
             Change::DeleteDomain { domain } => self.delete_domain(*domain),
             Change::AddDomainAlias { domain, name } => self.add_domain_alias(*domain, name),
             Change::RemoveDomainAlias { name } => self.remove_domain_alias(name),
-            Change::CreateAccount { domain, account } => self.create_account(*domain, account),
+            Change::CreateAccount { domain, account } => self.create_account(*domain, account, None),
+            Change::Team(change) => self.change_team(change),
             Change::CreateOperator { username, real_name, password_hash } => {
                 self.create_operator(username, real_name, password_hash.as_ref())
             }
@@ -460,6 +466,7 @@ impl Draft<'_> {
             }
             Change::DeleteAlias { alias } => self.delete_alias(*alias),
             Change::List(change) => self.change_list(change),
+            Change::SetRetention(owner, rules) => self.set_retention(*owner, rules),
             Change::SetCatchAll { domain, to } => self.set_catch_all(*domain, *to),
             Change::Dkim { name, change } => self.change_dkim(name, change),
             Change::Srs(change) => self.change_srs(change),
@@ -494,6 +501,7 @@ impl Draft<'_> {
             Change::RememberRepository(repository) => Ok(self.remember_repository(repository)),
             Change::Restore(change) => self.change_restore(change),
             Change::DataKey(change) => self.change_data_key(change),
+            Change::LegalHold(account, change) => self.change_legal_hold(*account, change),
             Change::PublishDns(change) => self.publish_dns(change),
             Change::ColdTier(change) => self.change_cold_tier(*change),
             Change::ChangeFilter { scope, change } => self.change_filter(*scope, change),

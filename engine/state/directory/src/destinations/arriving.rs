@@ -79,7 +79,7 @@ impl Directory {
         let mut aliases = entry.into_iter().flat_map(|entry| entry.aliases.iter());
         let examined = aliases.by_ref().take(EXAMINED_MAX).filter_map(|id| self.peek_alias(*id));
         let for_all = examined
-            .filter(|alias| alias.options.everyone && !alias.options.bounce && !account.services.group);
+            .filter(|alias| alias.options.everyone && !alias.options.bounce && account.counts_as_everyone());
         nodes.extend(for_all.take(LISTS_MAX).map(|alias| Node::Alias(alias.id)));
         let is_truncated = aliases.next().is_some();
         for position in 0..=LISTS_MAX {

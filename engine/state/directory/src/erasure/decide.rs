@@ -98,6 +98,7 @@ impl Draft<'_> {
         if id.0 >= self.counters.customer {
             return Err(Refusal::Customer(CustomerRefusal::Unknown));
         }
+        self.directory.require_no_legal_holds_of(id)?;
         if let Some(customer) = self.directory.customer(id).cloned() {
             self.update_customer(customer, &CustomerFields { suspended: Some(true), ..Default::default() })?;
         }

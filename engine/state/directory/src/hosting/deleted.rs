@@ -119,6 +119,10 @@ impl Directory {
     ) -> impl Iterator<Item = HostingChange> {
         let accounts = self.deleted_accounts().filter(move |one| !one.with_domain && is_due(&one.note));
         let domains = self.deleted_domains().filter(move |one| is_due(&one.note));
+        // A deleted account has a legal hold only if a restore has taken the directory back.
+        let accounts = accounts.filter(|one| !self.must_stay(one.account.id));
+        let domains = domains
+            .filter(|one| !self.deleted_accounts_of(one.domain.id).any(|of| self.must_stay(of.account.id)));
         accounts
             .map(|one| HostingChange::PurgeAccount(one.account.id))
             .chain(domains.map(|one| HostingChange::PurgeDomain(one.domain.id)))

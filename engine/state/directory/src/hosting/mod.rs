@@ -10,15 +10,19 @@ pub(crate) mod branding;
 pub(crate) mod decide;
 mod deleted;
 mod hosts;
+pub(crate) mod journaling;
 mod places;
 mod references;
 mod service_mail;
+pub(crate) mod signature;
+mod translations;
 
 pub use deleted::{DeletedAccount, DeletedDomain, DeletionNote};
 pub use hosts::{HostService, WorkingHost};
 pub(crate) use places::places_in;
 pub(crate) use references::{Place, Reference, in_account, in_alias, in_user_rules};
 pub use service_mail::ServiceMail;
+pub use translations::{TRANSLATION_MAX_BYTES, Translation};
 
 use crate::command::{Change, NewAccount, QuotaChoice};
 use crate::image::InstallStep;
@@ -120,6 +124,22 @@ pub enum HostingChange {
     },
     /// Replaces the settings of service mail.
     #[n(21)] ServiceMail(#[n(0)] ServiceMail),
+    /// Replaces or removes the stored texts of a language.
+    #[n(50)] Translation(#[n(0)] crate::Language, #[n(1)] Option<Box<Translation>>),
+    /// Sets or removes the signature template of a domain.
+    #[n(30)] Signature {
+        /// The domain.
+        #[n(0)] domain: DomainId,
+        /// The template.
+        #[n(1)] template: Option<signature::SignatureTemplate>,
+    },
+    /// Changes the journal of a domain.
+    #[n(40)] Journal {
+        /// The domain.
+        #[n(0)] domain: DomainId,
+        /// The change.
+        #[n(1)] change: journaling::JournalChange,
+    },
 }
 
 impl HostingChange {
@@ -141,7 +161,11 @@ impl HostingChange {
             HostingChange::Host { service: HostService::Webmail, .. } => "domain.manager-host",
             HostingChange::Host { .. } | HostingChange::WorkingHosts { .. } => "domain.mail-host",
             HostingChange::ServiceMail(_) => "cluster.service-mail",
+            HostingChange::Translation(_, Some(_)) => "cluster.language-import",
+            HostingChange::Translation(_, None) => "cluster.language-delete",
             HostingChange::AddressBook { .. } => "domain.address-book",
+            HostingChange::Journal { change, .. } => change.code(),
+            HostingChange::Signature { .. } => "domain.signature",
         }
     }
 
@@ -210,6 +234,8 @@ impl Directory {
             | HostingChange::Install { step: InstallStep::CommitDomain(domain), .. }
             | HostingChange::SetRestrictions { owner: Owner::Domain(domain), .. }
             | HostingChange::AddressBook { domain, .. }
+            | HostingChange::Signature { domain, .. }
+            | HostingChange::Journal { domain, .. }
             | HostingChange::WorkingHosts { domain, .. }
             | HostingChange::Host { domain, .. } => Some(domain),
             HostingChange::StorageFull { .. }
@@ -217,6 +243,7 @@ impl Directory {
             | HostingChange::AwaitData { .. }
             | HostingChange::SetRestrictions { owner: Owner::Customer(_), .. }
             | HostingChange::ServiceMail(_)
+            | HostingChange::Translation(..)
             | HostingChange::KeepDeleted { .. } => None,
         }
     }
@@ -237,6 +264,9 @@ impl Directory {
         }
         let allowed = match *change {
             _ if self.account(actor).is_some_and(|account| account.role == Role::Operator) => true,
+            HostingChange::Journal { domain, ref change } => {
+                return self.allowed_journal(actor, domain, change);
+            }
             HostingChange::RestoreAccount(id) | HostingChange::PurgeAccount(id) => {
                 self.deleted_account(id).is_some_and(|deleted| self.may_restore(actor, deleted))
             }
@@ -246,9 +276,9 @@ impl Directory {
                         && deleted.domain.parent.is_some_and(|of| self.administers(actor, of))
                 })
             }
-            HostingChange::Host { domain, .. } | HostingChange::AddressBook { domain, .. } => {
-                self.administers(actor, domain)
-            }
+            HostingChange::Host { domain, .. }
+            | HostingChange::AddressBook { domain, .. }
+            | HostingChange::Signature { domain, .. } => self.administers(actor, domain),
             _ => false,
         };
         if allowed { Ok(()) } else { Err(Refusal::NotAllowed) }

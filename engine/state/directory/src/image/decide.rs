@@ -143,6 +143,10 @@ impl<'a> Draft<'a> {
             if account.password_hash.as_ref().is_some_and(|hash| !hash.is_valid()) {
                 return Err(Refusal::PasswordHash);
             }
+            if !account.has_login() {
+                directory.need_format(crate::FORMAT_V0_2)?;
+                require(account.password_hash.is_none())?;
+            }
             // An account from the future would escape the rules for those that have seen their domain live.
             account.created_ms = account.created_ms.min(self.time_ms);
             if !staged.keeps_username {
@@ -190,8 +194,17 @@ impl<'a> Draft<'a> {
                     matches!(owner, Owner::Domain(_)) && directory.alias(*id).is_none()
                 }
                 Record::Disposable(_, one) => owner == Owner::Account(one.owner),
-                // An older replica cannot read such a row.
-                Record::FilterEntry(..) if directory.format() < crate::FORMAT_V0_2 => {
+                // An older replica cannot read such rows.
+                _ if record.has_later_language() && directory.format() < crate::FORMAT_V0_2 => {
+                    return Err(Refusal::FormatNotActive { format: crate::FORMAT_V0_2 });
+                }
+                Record::FilterEntry(..)
+                | Record::RetentionRules(..)
+                | Record::LegalHold(..)
+                | Record::DomainJournal(..)
+                | Record::SignatureTemplate(..)
+                    if directory.format() < crate::FORMAT_V0_2 =>
+                {
                     return Err(Refusal::FormatNotActive { format: crate::FORMAT_V0_2 });
                 }
                 Record::FilterEntry(entry, ()) => entry.scope.owner() == Some(owner),

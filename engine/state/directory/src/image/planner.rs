@@ -263,6 +263,15 @@ impl Planner<'_> {
                 return Err(still_deleted("account", &name));
             }
             self.ids.admit(owner, true);
+        } else if self.request.is_import && old.is_under_legal_hold(id) {
+            // An existing account gets only the present mail, and keeps its own records.
+            self.leave_out(
+                owner,
+                "it exists here, so its legal hold's deleted data stays behind; export that",
+            );
+            if same.is_some_and(|live| !self.now.read().is_under_legal_hold(live)) {
+                self.problem(owner, "it is under legal hold in the image, but not here; place one");
+            }
         }
         self.plan.accounts.extend(self.ids.account(id).map(|live| (id, live)));
         Ok(())

@@ -154,6 +154,7 @@ impl Directory {
             Record::GroupPolicy(_, one) => {
                 json!({"writers": one.writers, "members_send_as": one.members_send_as})
             }
+            Record::RetentionRules(_, rules) => json!({"rules": rules}),
             Record::MailingList(_, list) => json!({"enabled": list.is_enabled, "removed": list.removed}),
             Record::OpenIdBinding(_, one) => {
                 json!({"issuer": one.issuer, "subject": one.subject, "created_ms": one.created_ms})
@@ -172,6 +173,8 @@ impl Directory {
             }),
             // The authors may be staff of the provider, whom only administrators see.
             Record::QuotaState(..) | Record::Authors(..) => return None,
+            // The owner must not learn of a legal hold.
+            Record::LegalHold(..) | Record::LegalHoldUsage(..) => return None,
             // These describe pending work of the server, and may name the records of others.
             Record::Announcements(..) | Record::ShardMove(..) | Record::Detached(..) => return None,
             other => format!("{other:?}").into(),

@@ -100,6 +100,15 @@ pub(super) fn member_key<'n>(
     ("member", alias, to.target(), to.target().is_none().then_some(name))
 }
 
+/// A journal returns only with the archive that it had last, because an earlier one may be distrusted.
+pub(crate) fn journal(_: &DomainId, slot: &mut Option<crate::DomainJournal>, review: &mut Review<'_>) {
+    let had_journal = review.held("journal", slot.is_some());
+    slot.take_if(|journal| !review.keeps(("archive", &journal.archive, journal.scope), "the journal"));
+    if had_journal && slot.is_none() {
+        review.losses.push("its journal has ended; start it again with `estafette journal set`".to_owned());
+    }
+}
+
 pub(crate) fn domain_alias(name: &Domain, slot: &mut Option<DomainId>, review: &mut Review<'_>) {
     slot.take_if(|_| !review.keeps(("name", name), format_args!("the domain alias {name}")));
 }
@@ -216,6 +225,15 @@ fn cut_off(slot: &mut Option<CutOff>, review: &mut Review<'_>) {
 pub(crate) fn account(&id: &AccountId, slot: &mut Option<Account>, review: &mut Review<'_>) {
     let Some(account) = slot else { return };
     cut_off(&mut account.cut_off, review);
+    for kind in [crate::AccountKind::Team, crate::AccountKind::Room] {
+        let is_kind = account.kind() == kind;
+        if review.restricts(("kind", kind), is_kind, "it became an account without a login") && !is_kind {
+            account.shared_kind = Some(kind);
+        }
+    }
+    if !account.has_login() {
+        account.password_hash = None;
+    }
     let had_password = account.password_hash.is_some();
     account.password_hash.take_if(|hash| !review.keeps(("password", hash.identity()), "the password"));
     if lacks_second_factor(id, review) && account.password_hash.take().is_some() {

@@ -84,7 +84,7 @@ impl<'a> Review<'a> {
     }
 
     /// The number that `value` was at the deletion.
-    pub(super) fn latest(&mut self, key: impl Encode<()>, value: Option<u64>) -> Option<u64> {
+    pub(crate) fn latest(&mut self, key: impl Encode<()>, value: Option<u64>) -> Option<u64> {
         let Some((_, tombstone)) = self.later else {
             self.facts.extend(value.map(|value| (digest(key), value)));
             return value;
@@ -128,9 +128,14 @@ impl<'a> Review<'a> {
     }
 
     /// Notes that something does not return, and returns false.
-    pub(super) fn revoked(&mut self, what: impl Display) -> bool {
+    pub(crate) fn revoked(&mut self, what: impl Display) -> bool {
         self.notes.push(format!("{what} was changed or removed after the backup, and does not return"));
         false
+    }
+
+    /// Notes something that the owner needs, and does not get back.
+    pub(crate) fn lose(&mut self, what: &str) {
+        self.losses.push(what.to_owned());
     }
 
     /// Whether a restriction is in the record, or was imposed by the time of the deletion.

@@ -468,7 +468,8 @@ impl<'a> Planner<'a> {
         let local = directory.holder(name.0, &name.1).account.and_then(|id| directory.peek_account(id));
         let is_linked = local.as_ref().is_some_and(|account| directory.ldap_link(account).is_some());
         let is_adopted = local.as_ref().is_some_and(|account| self.settled.contains(&account.id));
-        if is_linked || is_adopted || self.claimed.contains(&name) {
+        let is_shared = local.as_ref().is_some_and(|account| !account.has_login());
+        if is_linked || is_adopted || is_shared || self.claimed.contains(&name) {
             self.skip(label, LdapSkip::AddressTaken);
             return None;
         }

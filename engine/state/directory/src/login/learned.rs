@@ -19,7 +19,7 @@ impl Directory {
 
     /// Whether no password was set for an account, or learned from its old server, since its creation.
     pub fn awaits_password(&self, account: &Account) -> bool {
-        account.password_ms <= account.created_ms && self.ldap_link(account).is_none()
+        account.has_login() && account.password_ms <= account.created_ms && self.ldap_link(account).is_none()
     }
 
     /// Whether a password that the old server accepts becomes the account's password.

@@ -27,8 +27,7 @@ pub const ACCOUNT_LINKS_MAX: usize = 20;
 pub struct TokenScope {
     /// Whether only `GET` and `HEAD` are allowed.
     #[n(0)] pub read_only: bool,
-    /// The allowed areas; `None` allows all but [`TokenArea::Mail`], [`TokenArea::Jmap`],
-    /// [`TokenArea::Dav`] and [`TokenArea::Billing`].
+    /// The allowed areas; `None` allows all but those that [must be listed](TokenArea::must_be_listed).
     #[n(1)] pub areas: Option<BTreeSet<TokenArea>>,
     /// The only domain, with its subdomains, that the token reaches.
     #[n(2)] pub domain: Option<DomainId>,

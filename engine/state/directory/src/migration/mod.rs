@@ -128,9 +128,9 @@ impl Directory {
         self.home_by_phase(account)
     }
 
-    /// Where the logins of an account belong.
+    /// Where the logins of an account belong. Those of a team mailbox or a room are refused here.
     pub fn login_home(&self, account: &Account) -> AccountHome {
-        if account.domain.is_none_or(|id| !self.has_logins_on_old_server(id)) {
+        if !account.has_login() || account.domain.is_none_or(|id| !self.has_logins_on_old_server(id)) {
             return AccountHome::Here;
         }
         self.home_by_phase(account)

@@ -212,11 +212,11 @@ impl Directory {
 
     /// The existing domains of an old server in the order of their IDs, including those that are live.
     pub fn domains_of_old_server(&self, id: OldServerId) -> impl Iterator<Item = &Arc<HostedDomain>> {
-        id.owner().into_iter().chain(self.members_of(id)).filter_map(|domain| self.domain(domain))
+        id.owner().into_iter().chain(self.domains_sharing(id)).filter_map(|domain| self.domain(domain))
     }
 
     /// The members of a shared server, including the deleted ones.
-    pub(super) fn members_of(&self, id: OldServerId) -> impl Iterator<Item = DomainId> {
+    pub(super) fn domains_sharing(&self, id: OldServerId) -> impl Iterator<Item = DomainId> {
         let range = (id, DomainId(0))..=(id, DomainId(u64::MAX));
         self.members_by_old_server.range(range).map(|(_, domain)| *domain)
     }

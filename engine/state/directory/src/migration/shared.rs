@@ -139,7 +139,7 @@ impl<'a> Draft<'a> {
             return Err(MigrationRefusal::MasterPassword.into());
         }
         // A deleted domain counts too, because an undo would bring its passwords back.
-        for domain in directory.members_of(id) {
+        for domain in directory.domains_sharing(id) {
             if has_new_address {
                 self.check_new_address(domain, forgets_passwords)?;
                 self.set_finishing(domain, None);
@@ -168,7 +168,7 @@ impl<'a> Draft<'a> {
     fn delete_shared_server(&mut self, id: OldServerId) -> Result<(), Refusal> {
         let directory = self.directory;
         let server = self.need_shared_server(id)?;
-        for domain in directory.members_of(id) {
+        for domain in directory.domains_sharing(id) {
             if directory.domain_state(domain) == DomainState::Migrating {
                 return Err(MigrationRefusal::ServerInUse.into());
             }

@@ -199,7 +199,7 @@ impl Draft<'_> {
         Ok(())
     }
 
-    fn unbind_openid(&mut self, id: AccountId) {
+    pub(crate) fn unbind_openid(&mut self, id: AccountId) {
         if let Some(binding) = self.directory.openid_binding(id) {
             self.audit.changed("oidc-binding", Some(&binding.issuer), None);
             self.remove(RecordName::OpenIdBinding(id));

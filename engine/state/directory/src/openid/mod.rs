@@ -186,6 +186,9 @@ impl Directory {
 
     /// The only provider that may vouch for an account.
     pub fn openid_provider_of(&self, account: &Account) -> Option<&Arc<OpenIdProvider>> {
+        if !account.has_login() {
+            return None;
+        }
         if account.role.is_provider() {
             return self.openid_provider(None);
         }

@@ -1,7 +1,9 @@
 //! The features of an account, and the sending limits of its plan (decision 130).
 //!
 //! Invariants:
-//! - A feature is a permission, so it is set, inherited and imposed like one.
+//! - A feature that an account uses is a permission, so it is set, inherited and imposed like one.
+//! - The plan alone decides on the other features. It keeps a customer from setting up more of them,
+//!   and ends nothing that exists, such as a legal hold.
 //! - No choice for a domain or an account exceeds the plan, not even an operator's.
 //! - A change of the plan rewrites no choice. The choices apply again when the feature returns.
 
@@ -48,17 +50,23 @@ impl FeatureRefusal {
     }
 }
 
-impl From<Feature> for Permission {
-    fn from(feature: Feature) -> Permission {
+impl Permission {
+    /// The permission that stands for a feature; `None` if only the plan decides on it.
+    pub fn of_feature(feature: Feature) -> Option<Permission> {
         match feature {
-            Feature::Imap => Permission::Imap,
-            Feature::Pop3 => Permission::Pop3,
-            Feature::Submission => Permission::Submission,
-            Feature::Webmail => Permission::Webmail,
-            Feature::Jmap => Permission::Jmap,
-            Feature::Dav => Permission::Dav,
-            Feature::ManageSieve => Permission::ManageSieve,
-            Feature::ForwardOutside => Permission::ForwardOutside,
+            Feature::Imap => Some(Permission::Imap),
+            Feature::Pop3 => Some(Permission::Pop3),
+            Feature::Submission => Some(Permission::Submission),
+            Feature::Webmail => Some(Permission::Webmail),
+            Feature::Jmap => Some(Permission::Jmap),
+            Feature::Dav => Some(Permission::Dav),
+            Feature::ManageSieve => Some(Permission::ManageSieve),
+            Feature::ForwardOutside => Some(Permission::ForwardOutside),
+            Feature::TeamMailboxes
+            | Feature::Rooms
+            | Feature::Retention
+            | Feature::LegalHold
+            | Feature::Journal => None,
         }
     }
 }
@@ -70,21 +78,45 @@ impl SendingLimit {
     }
 }
 
+fn require_included(plan: Option<&PlanFields>, feature: Feature) -> Result<(), Refusal> {
+    if plan.is_some_and(|plan| plan.disabled_features.contains(&feature)) {
+        return Err(Refusal::Feature(FeatureRefusal::NotInPlan { feature }));
+    }
+    Ok(())
+}
+
 impl Directory {
     /// Whether a feature is in effect for an account, by its plan, its domain and its own permissions.
     pub fn has_feature(&self, account: &Account, feature: Feature) -> bool {
-        Permission::from(feature).is_in(self.permissions(account.id))
+        self.permit_feature(account.id, feature).is_ok()
     }
 
     /// Checks that a feature is in effect for an account.
     ///
     /// # Errors
-    /// [`FeatureRefusal::Off`] if it is not.
+    /// [`FeatureRefusal::Off`] if it is not, or [`FeatureRefusal::NotInPlan`] if it is no permission.
     pub fn permit_feature(&self, account: AccountId, feature: Feature) -> Result<(), Refusal> {
-        match Permission::from(feature).is_in(self.permissions(account)) {
-            true => Ok(()),
-            false => Err(Refusal::Feature(FeatureRefusal::Off { feature })),
+        match Permission::of_feature(feature) {
+            Some(permission) if permission.is_in(self.permissions(account)) => Ok(()),
+            Some(_) => Err(Refusal::Feature(FeatureRefusal::Off { feature })),
+            None => self.permit_plan_feature(PermissionScope::Account(account), feature),
         }
+    }
+
+    /// Checks that the plan of a domain or an account includes a feature.
+    ///
+    /// # Errors
+    /// [`FeatureRefusal::NotInPlan`] if it does not.
+    pub fn permit_plan_feature(&self, scope: PermissionScope, feature: Feature) -> Result<(), Refusal> {
+        require_included(self.plan_at(scope), feature)
+    }
+
+    /// Checks that the plan of a customer includes a feature.
+    ///
+    /// # Errors
+    /// [`FeatureRefusal::NotInPlan`] if it does not.
+    pub fn permit_customer_feature(&self, customer: CustomerId, feature: Feature) -> Result<(), Refusal> {
+        require_included(self.customer_plan(customer), feature)
     }
 
     /// Checks that an account may use the webmail or its settings, and so may have a web session.
@@ -117,14 +149,16 @@ impl Directory {
         })
     }
 
-    fn plan_includes(&self, scope: PermissionScope, feature: Feature) -> bool {
-        self.plan_at(scope).is_none_or(|plan| !plan.disabled_features.contains(&feature))
+    /// Whether the plan of a domain or an account includes a feature.
+    pub fn plan_includes(&self, scope: PermissionScope, feature: Feature) -> bool {
+        self.permit_plan_feature(scope, feature).is_ok()
     }
 
     /// Takes the features that the plan leaves out away from `permissions`.
     pub(crate) fn within_plan(&self, scope: PermissionScope, mut permissions: Permissions) -> Permissions {
-        for feature in self.plan_at(scope).into_iter().flat_map(|plan| &plan.disabled_features) {
-            *Permission::from(*feature).slot(&mut permissions) = false;
+        let left_out = self.plan_at(scope).into_iter().flat_map(|plan| &plan.disabled_features);
+        for permission in left_out.copied().filter_map(Permission::of_feature) {
+            *permission.slot(&mut permissions) = false;
         }
         permissions
     }
@@ -152,7 +186,9 @@ impl Draft<'_> {
         scope: PermissionScope,
         switches: &[(Permission, Option<bool>)],
     ) -> Result<(), Refusal> {
-        let is_wanted = |feature: &Feature| switches.contains(&(Permission::from(*feature), Some(true)));
+        let is_wanted = |feature: &Feature| {
+            Permission::of_feature(*feature).is_some_and(|one| switches.contains(&(one, Some(true))))
+        };
         let mut wanted = Feature::ALL.into_iter().filter(is_wanted);
         match wanted.find(|feature| !self.directory.plan_includes(scope, *feature)) {
             Some(feature) => Err(Refusal::Feature(FeatureRefusal::NotInPlan { feature })),
@@ -180,6 +216,9 @@ impl Draft<'_> {
         before: Option<&PlanFields>,
         after: &PlanFields,
     ) -> Result<(), Refusal> {
+        if after.disabled_features.iter().any(|feature| *feature >= Feature::TeamMailboxes) {
+            self.directory.need_format(crate::FORMAT_V0_2)?;
+        }
         let before = before.cloned().unwrap_or_default();
         let [old, new] = [&before, after].map(|plan| {
             let names: Vec<&str> = plan.disabled_features.iter().map(|feature| feature.as_str()).collect();

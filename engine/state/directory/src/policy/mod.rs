@@ -7,6 +7,8 @@ pub(crate) mod filter;
 pub(crate) mod filter_lists;
 pub(crate) mod filter_options;
 pub(crate) mod imposed;
+mod members;
 pub(crate) mod permissions;
+pub(crate) mod retention;
 pub(crate) mod rights;
 pub(crate) mod sending;

@@ -269,7 +269,7 @@ impl Directory {
     }
 
     /// A domain and, if it is a subdomain, its parent.
-    pub(super) fn lineage(&self, domain: DomainId) -> impl DoubleEndedIterator<Item = DomainId> {
+    pub(crate) fn lineage(&self, domain: DomainId) -> impl DoubleEndedIterator<Item = DomainId> {
         let parent = self.domain(domain).map(|record| self.root_of(record)).filter(|root| *root != domain);
         [Some(domain), parent].into_iter().flatten()
     }
@@ -289,7 +289,7 @@ impl Directory {
     /// The domains in which an account has or could have power, without their subdomains. A domain's
     /// `administrator` counts whatever its role is, because it receives the mail to `postmaster`
     /// and a change of role would give it the domain.
-    fn seats(&self, account: &Account) -> impl Iterator<Item = DomainId> {
+    pub(crate) fn seats(&self, account: &Account) -> impl Iterator<Item = DomainId> {
         let home = account.domain.filter(|_| account.role == Role::DomainAdministrator);
         let resold = self.customers_of_reseller(account.id).flat_map(|id| self.domains_of_customer(id));
         home.into_iter().chain(self.appointments(account.id)).chain(self.led_by(account)).chain(resold)
@@ -324,7 +324,11 @@ impl Directory {
         self.domain_access.get(&domain).is_some_and(|access| access.administrators.contains(&account))
     }
 
-    fn delegations(&self, actor: AccountId, domain: DomainId) -> impl Iterator<Item = &Delegation> {
+    pub(crate) fn delegations(
+        &self,
+        actor: AccountId,
+        domain: DomainId,
+    ) -> impl Iterator<Item = &Delegation> {
         self.lineage(domain).filter_map(move |id| self.domain_access.get(&id)?.delegates.get(&actor))
     }
 
@@ -395,6 +399,9 @@ impl Directory {
             return false;
         }
         let Some(home) = target.domain.filter(|_| target.role != Role::Operator) else { return true };
+        if self.is_closed_archive(actor, target.id) {
+            return true;
+        }
         if self.administers(actor, home) {
             return self.seats(target).any(|seat| !self.administers(actor, seat));
         }
@@ -487,7 +494,7 @@ impl Directory {
             let forward_outside =
                 account.role == Role::Operator || self.permission_ceiling(scope).forward_outside;
             let mut all = all_permissions();
-            for feature in crate::Feature::ALL.map(Permission::from) {
+            for feature in crate::Feature::ALL.into_iter().filter_map(Permission::of_feature) {
                 *feature.slot(&mut all) = feature.is_in(permissions);
             }
             return self.within_plan(scope, Permissions { forward_outside, ..all });

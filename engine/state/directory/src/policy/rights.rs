@@ -54,7 +54,9 @@ impl Directory {
             | Change::RenameDomain { domain, .. }
             | Change::AddDomainAlias { domain, .. }
             | Change::CreateAccount { domain, .. }
+            | Change::Team(crate::TeamChange::Create { domain, .. })
             | Change::ChangeDomainSending { domain, .. }
+            | Change::SetRetention(crate::Owner::Domain(domain), _)
             | Change::SetCatchAll { domain, .. } => Some(*domain),
             Change::ChangeFilter { scope: FilterScope::Domain(domain), .. } => Some(*domain),
             Change::RemoveDomainAlias { name } | Change::Dkim { name, .. } => self.names.get(name).copied(),
@@ -65,6 +67,7 @@ impl Directory {
             Change::PublishDns(change) => self.names.get(&change.name).copied(),
             Change::Claim(ClaimChange::Displace(name)) => self.names.get(name).copied(),
             Change::Hosting(change) => self.domain_of_hosting(change),
+            Change::LegalHold(account, _) => self.kept_account(*account)?.domain,
             Change::Migration(change) if change.account().is_none() => change.domain(),
             Change::Permissions(
                 PermissionsChange::AssignAdministrator { domain, .. }
@@ -94,6 +97,9 @@ impl Directory {
         if self.block(account).is_some() {
             return Err(Refusal::NotAllowed);
         }
+        if let Change::LegalHold(target, _) = change {
+            return self.opens_legal_hold(actor, *target);
+        }
         if account.role == Role::Reseller
             && let Some(verdict) = self.allowed_to_reseller(actor, change)
         {
@@ -113,6 +119,12 @@ impl Directory {
         }
         if let Change::Ldap(customer, change) = change {
             return require(!change.is_of_sync() && self.administers_customer(actor, *customer));
+        }
+        if let Change::Team(change) = change {
+            return self.allowed_team(actor, change);
+        }
+        if let Change::SetRetention(owner, _) = change {
+            return self.allowed_retention(actor, *owner);
         }
         if let Change::List(change) = change {
             return self.allowed_list(actor, change);
@@ -134,6 +146,13 @@ impl Directory {
         }
         if own && owner_may(change) {
             return self.check_permission(account, change);
+        }
+        if self.is_change_of_member(actor, change) {
+            let verdict = self.check_permission(account, change);
+            // A member who is staff may have the right without the permission.
+            if verdict.is_ok() || !self.is_staff(actor) {
+                return verdict;
+            }
         }
         if matches!(change, Change::Permissions(PermissionsChange::Note(_))) {
             return require(self.is_staff(actor) || account.role == Role::Support);
@@ -164,7 +183,7 @@ impl Directory {
         if diverts { Err(Denial::Closed.into()) } else { Ok(()) }
     }
 
-    /// Checks the permissions that an owner needs for a change to its own account.
+    /// Checks the permissions that an owner needs for a change to its own account, or to its team.
     fn check_permission(&self, account: &Account, change: &Change) -> Result<(), Refusal> {
         let permit = |permission| self.permit(account.id, permission);
         if matches!(change, Change::SetPassword { .. }) && self.must_change_password(account.id) {
@@ -192,12 +211,13 @@ impl Directory {
             }
             Change::SetPassword { .. } => permit(Permission::ChangePassword),
             Change::ChangeFilter { .. } => permit(Permission::ChangeFilter),
-            Change::SetServices { services, .. } => {
-                let Services { filter, antivirus, .. } = account.services;
+            Change::SetServices { account: changed, services } => {
+                let before = self.account(*changed).map_or(account.services, |one| one.services);
+                let Services { filter, antivirus, .. } = before;
                 if (services.filter, services.antivirus) != (filter, antivirus) {
                     permit(Permission::ChangeFilter)?;
                 }
-                if (Services { filter, antivirus, ..*services }) != account.services {
+                if (Services { filter, antivirus, ..*services }) != before {
                     permit(Permission::SwitchServices)?;
                 }
                 Ok(())
@@ -311,6 +331,7 @@ pub(crate) fn account_of(change: &Change) -> Option<AccountId> {
         | Change::AbortShardMove(ShardMove { account, .. })
         | Change::RestartShardMove(ShardMove { account, .. })
         | Change::ChangeFilter { scope: FilterScope::Account(account), .. }
+        | Change::SetRetention(crate::Owner::Account(account), _)
         | Change::SetBcc { account, .. }
         | Change::SignIn { account, .. }
         | Change::SetResponder { account, .. }
@@ -329,6 +350,7 @@ pub(crate) fn account_of(change: &Change) -> Option<AccountId> {
             | PermissionsChange::Note(Activity::Opened(account, _) | Activity::Changed(account, _)),
         )
         | Change::ReleaseSending { account }
+        | Change::Team(crate::TeamChange::Update { account, .. })
         | Change::ChangeMembers { group: account, .. } => Some(*account),
         Change::Credential(change) => change.account(),
         Change::Migration(change) => change.account(),

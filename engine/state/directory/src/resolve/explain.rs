@@ -286,7 +286,7 @@ impl<'a> Explanation<'a> {
             if self.truncated {
                 break;
             }
-            if self.overlay.account(*id).is_some_and(|account| !account.services.group) {
+            if self.overlay.account(*id).is_some_and(|account| account.counts_as_everyone()) {
                 self.by_username(step, RouteReason::Everyone, *id, Name::default());
             }
         }

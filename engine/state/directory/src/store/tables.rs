@@ -30,6 +30,8 @@ use crate::domain::srs::SrsSettings;
 use crate::erasure::Erasure;
 use crate::error::Error;
 use crate::hosting::branding::Branding;
+use crate::hosting::journaling::DomainJournal;
+use crate::hosting::signature::SignatureTemplate;
 use crate::hosting::{DeletedAccount, DeletedDomain, Reference};
 use crate::image::ldap;
 use crate::image::migration::{review_membership, review_move, review_server, without_master};
@@ -40,6 +42,7 @@ use crate::image::secrets::{self, only_secrets};
 use crate::image::tombstone::{Review, Tombstone};
 use crate::ldap::password::LdapPassword;
 use crate::ldap::{LdapAliasKind, LdapId, LdapLink, LdapSource};
+use crate::legal_hold::{LegalHoldRecord, LegalHoldUsage};
 use crate::lists::mailing::MailingList;
 use crate::lists::{AllowedSenders, GroupPolicy};
 use crate::login::announcements::Announcements;
@@ -57,6 +60,7 @@ use crate::policy::filter::{FilterPolicy, FilterScope};
 use crate::policy::filter_lists::{FilterEntries, FilterEntry};
 use crate::policy::imposed::Restriction;
 use crate::policy::permissions::{Delegated, DomainAccess, PermissionChoices};
+use crate::policy::retention;
 use crate::policy::sending::{AccountSending, DomainSending, SendingLimits};
 use crate::resolve::Node;
 use crate::roles::{Allowance, Resale};
@@ -71,6 +75,7 @@ use crate::store::table::Lifetime::{SetAside, UntilDeletion, UntilMove, UntilPur
 use crate::store::table::Restore::{Copied, Never, Recreated, WithServer};
 use crate::store::table::{Indexing, Lifetime, Memory, Owner, Restore, Selection, Table, tables};
 use crate::webhook::{QuotaState, Webhook};
+use estafette_model::RetentionRule;
 use estafette_raft::NodeId;
 use estafette_record::encode;
 use estafette_types::{AccountId, CustomerId, Domain, DomainId, ShardId};
@@ -143,6 +148,10 @@ tables! {
         pub(crate) passwords_by_issuer: BTreeSet<IssuerKey>,
         /// Each author with the times of its settings and their holders.
         pub(crate) holders_by_author: BTreeSet<(AccountId, u64, Node)>,
+        /// Each archive mailbox with the domains whose journals go there, and may be deleted.
+        pub(crate) archive_mailboxes: BTreeSet<(AccountId, DomainId)>,
+        /// The same for the domain name of each archive on another server.
+        pub(crate) remote_archives: BTreeSet<(Domain, DomainId)>,
         /// The accounts that have API tokens.
         pub(crate) token_holders: BTreeSet<AccountId>,
         /// Each account that has made grants, under each of its grantees. Its domain stands for `anyone`.
@@ -162,6 +171,8 @@ tables! {
         pub(crate) token_issuers: BTreeSet<(String, CustomerId)>,
         /// The issuer and the subject of each binding, with its account, which may be deleted.
         pub(crate) openid_subjects: BTreeSet<(String, String, AccountId)>,
+        /// Each customer with its accounts under legal hold, and the bytes of their deleted data.
+        pub(crate) legal_hold_sizes: BTreeSet<(CustomerId, AccountId, u64)>,
     }
 
     singletons {
@@ -537,6 +548,36 @@ tables! {
         149 MailingList(AccountId => MailingList) in mailing_lists: BTreeMap<AccountId, MailingList> {
             owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: None,
+        }
+        153 SignatureTemplate(DomainId => SignatureTemplate)
+        in signature_templates: BTreeMap<DomainId, SignatureTemplate> {
+            owner: domain, lifetime: UntilPurge, restore: Copied, cost: to_key,
+            references: None, index: None, secrets: None, review: None,
+        }
+        155 RetentionRules(Owner => Vec<RetentionRule>)
+        in retention_rules: BTreeMap<Owner, Vec<RetentionRule>> {
+            owner: any, lifetime: UntilPurge, restore: Copied, cost: to_key,
+            references: None, index: None, secrets: None, review: Some(retention::review),
+        }
+        /// No review is needed, because a legal hold that is placed after a backup prevents the deletion.
+        /// Nobody pays for it, so that no figure of a budget reveals it.
+        157 LegalHold(AccountId => LegalHoldRecord) in legal_holds: BTreeMap<AccountId, LegalHoldRecord> {
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_nobody,
+            references: None, index: None, secrets: None, review: None,
+        }
+        158 LegalHoldUsage(AccountId => LegalHoldUsage)
+        in legal_hold_usages: BTreeMap<AccountId, LegalHoldUsage> {
+            owner: account, lifetime: UntilPurge, restore: WithServer, cost: to_nobody,
+            references: None, index: Some(LegalHoldUsage::index), secrets: None, review: None,
+        }
+        159 DomainJournal(DomainId => DomainJournal) in journals: BTreeMap<DomainId, DomainJournal> {
+            owner: domain, lifetime: UntilPurge, restore: Copied, cost: to_key,
+            references: Some(DomainJournal::translate), index: Some(DomainJournal::index),
+            secrets: None, review: Some(review::journal),
+        }
+        /// The key is the tag of a language.
+        161 Translation(String => crate::Translation) in translations: BTreeMap<String, crate::Translation> {
+            ..Table::SERVER
         }
     }
 }

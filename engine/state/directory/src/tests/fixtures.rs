@@ -11,15 +11,19 @@ mod cold_tier;
 mod customers;
 mod cut_offs;
 mod erasure;
+mod journals;
 mod ldap;
 mod leavers;
+mod legal_holds;
 mod lists;
 mod migration;
 mod openid;
 mod responses;
+mod retention;
 mod roles;
 mod shard_groups;
 mod shared_settings;
+mod teams;
 mod webhooks;
 
 use super::*;
@@ -75,6 +79,7 @@ fn account() -> Account {
         created_ms: 5,
         password_ms: 1_700_000_000_000,
         cut_off: None,
+        shared_kind: None,
     }
 }
 
@@ -97,6 +102,7 @@ fn operator() -> Account {
         created_ms: 0,
         password_ms: 0,
         cut_off: None,
+        shared_kind: None,
     }
 }
 
@@ -141,7 +147,10 @@ fn plan_fields() -> PlanFields {
         aliases: None,
         overcommit: true,
         max_domains: Some(3),
-        disabled_features: crate::Feature::ALL.into(),
+        disabled_features: crate::Feature::ALL
+            .into_iter()
+            .filter(|one| *one < crate::Feature::TeamMailboxes)
+            .collect(),
         account_limits: crate::PlanRates { messages_per_day: Some(300), ..Default::default() },
         customer_limits: crate::PlanRates { forwarded_recipients_per_day: Some(7), ..Default::default() },
     }
@@ -292,7 +301,7 @@ fn sending() -> Vec<Record> {
     };
     let customer = Record::CustomerSending(estafette_types::CustomerId(300), limits.clone());
     let mta_sts = MtaSts { mode: MtaStsMode::Enforce, max_age_seconds: 300 };
-    let domain = DomainSending { limits, language: Some(Language::Fr), pool: Some("p".into()), mta_sts };
+    let domain = DomainSending { limits, language: Some(Language::FR), pool: Some("p".into()), mta_sts };
     let hold = Some(SendingHold { since_ms: 300, by: "a".into(), reason: "b".into(), confirmable: true });
     let confirmed = Some(crate::MailingEnd { slot_ms: 6, new_recipients: 7 });
     let account = AccountSending {
@@ -313,7 +322,7 @@ fn changes_of_sending() -> Vec<Change> {
     let account = AccountId(258);
     let change = DomainSendingChange {
         limits: vec![(SendingLimit::MessageSize, Some(300))],
-        language: Some(Language::En),
+        language: Some(Language::EN),
         pool: Some(None),
         mta_sts_mode: Some(MtaStsMode::Testing),
         mta_sts_max_age_seconds: Some(300),
@@ -421,6 +430,11 @@ fn all_records() -> Vec<Record> {
         shared_settings::records(),
         shard_groups::records(),
         migration::records_of_shared_servers(),
+        retention::records(),
+        vec![Record::SignatureTemplate(DomainId(3), administration::signature())],
+        journals::records(),
+        teams::records(),
+        legal_holds::records(),
     ]
     .concat()
 }
@@ -430,6 +444,7 @@ fn a_purge_leaves_nothing_in_any_table_of_a_domain_or_an_account() {
     let is_foreign = |record: &Record| {
         matches!(record, Record::Domain(DomainId(4), _) | Record::Account(AccountId(1), _))
             || matches!(record, Record::OldServer(crate::OldServerId::Shared(_), _) | Record::Waves(..))
+            || matches!(record, Record::Translation(..))
     };
     let rows =
         MemoryRows(all_records().iter().filter(|record| !is_foreign(record)).map(Record::row).collect());
@@ -437,6 +452,7 @@ fn a_purge_leaves_nothing_in_any_table_of_a_domain_or_an_account() {
     let undoable = [crate::HostingChange::DeleteDomain(domain), crate::HostingChange::PurgeDomain(domain)];
     for changes in [vec![Change::DeleteDomain { domain }], undoable.map(Change::Hosting).into()] {
         let mut bench = Bench { directory: Directory::load(&rows).unwrap(), rows: rows.clone(), now_ms: 0 };
+        bench.done(Change::LegalHold(AccountId(258), crate::LegalHoldChange::Lift));
         changes.into_iter().for_each(|change| bench.done(change));
         // Disputed names, tombstones, provenances and the records of erasures are meant to outlast their owners.
         let owned = RecordName::Domain(DomainId(0)).key()..crate::store::rows::record_range().end;
@@ -498,7 +514,7 @@ fn changes_of_domains() -> Vec<Change> {
         default_quota_bytes: Some(300),
         administrator: Administrator::Existing(AccountId(9)),
         state: crate::DomainState::Preparing,
-        language: Some(Language::Fr),
+        language: Some(Language::FR),
         ..new_domain("sub.example.org", PlanSource::Subdomain { of: DomainId(3) })
     };
     let change = DomainChange {
@@ -710,6 +726,9 @@ fn commands() {
         shard_groups::changes(),
         lists::changes_of_mailing_lists(),
         migration::changes_of_shared_servers(),
+        retention::changes(),
+        teams::changes(),
+        legal_holds::changes(),
     ]
     .concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();

@@ -215,11 +215,11 @@ fn no_new_address_looks_like_a_pattern() {
 fn a_domain_has_a_language_until_it_is_removed() {
     let mut bench = Bench::new();
     let new =
-        NewDomain { language: Some(Language::Fr), ..new_domain("café.test", PlanSource::Plan(PlanId(1))) };
+        NewDomain { language: Some(Language::FR), ..new_domain("café.test", PlanSource::Plan(PlanId(1))) };
     let Ok(Reply::Domain { id, username, .. }) = bench.ask(Change::CreateDomain(new)) else { panic!() };
     assert_eq!(
         (username.as_str(), bench.directory.domain_sending(id).language),
-        ("cafe0001", Some(Language::Fr))
+        ("cafe0001", Some(Language::FR))
     );
     let change = DomainChange { language: Some(None), ..DomainChange::default() };
     bench.done(Change::ChangeDomain { domain: id, change });

@@ -142,7 +142,7 @@ fn the_records_of_an_owner_go_with_the_account() {
     let (domain, _) = bench.domain("x.example");
     let account = bench.account(domain, "ann");
     let preferences = Preferences {
-        language: Some(Language::Fr),
+        language: Some(Language::FR),
         time_zone: Some("Europe/Paris".into()),
         theme: Theme::Dark,
     };

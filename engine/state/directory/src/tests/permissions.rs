@@ -70,8 +70,8 @@ fn a_delegate_reaches_no_closed_account() {
     let (domain, admin) = bench.domain("example.org");
     let [helper, peer, boss, clerk] =
         ["helper", "peer", "boss", "clerk"].map(|name| bench.account(domain, name));
-    bench.done(delegate(domain, helper, &Right::ALL, true));
-    bench.done(delegate(domain, peer, &Right::ALL, false));
+    bench.done(delegate(domain, helper, &Right::ALL[..6], true));
+    bench.done(delegate(domain, peer, &Right::ALL[..6], false));
     bench.done(lock(boss, true));
     let private = bench.alias(domain, "private", &[to("boss@example.org")]).unwrap();
     let chain = bench.alias(domain, "chain", &[to("private@example.org")]).unwrap();
@@ -141,7 +141,7 @@ fn a_delegate_gains_no_rights() {
     let (foreign, _) = bench.domain("example.net");
     let [helper, reader, boss, clerk] =
         ["helper", "reader", "boss", "clerk"].map(|name| bench.account(domain, name));
-    bench.done(delegate(domain, helper, &Right::ALL, false));
+    bench.done(delegate(domain, helper, &Right::ALL[..6], false));
     bench.done(delegate(
         domain,
         reader,

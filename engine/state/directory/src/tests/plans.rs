@@ -13,7 +13,7 @@ fn leave_out(bench: &mut Bench, features: &[Feature]) {
 }
 
 fn switch(scope: PermissionScope, feature: Feature, given: Option<bool>) -> Change {
-    let switches = vec![(Permission::from(feature), given)];
+    let switches = vec![(Permission::of_feature(feature).unwrap(), given)];
     Change::Permissions(PermissionsChange::ChangePermissions { scope, switches, aliases: None })
 }
 
@@ -23,7 +23,7 @@ fn has(bench: &Bench, account: AccountId, feature: Feature) -> bool {
 
 #[test]
 fn nobody_lifts_the_plan_and_choices_return_with_the_feature() {
-    for feature in Feature::ALL {
+    for feature in Feature::ALL.into_iter().filter(|one| Permission::of_feature(*one).is_some()) {
         let mut bench = Bench::new();
         let (domain, admin) = bench.domain("example.org");
         let [ann, bob] = ["ann", "bob"].map(|name| bench.account(domain, name));

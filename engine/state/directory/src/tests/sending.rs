@@ -39,7 +39,7 @@ fn domain_settings_are_checked_and_only_operators_choose_the_pool() {
     let pool =
         |name: &str| change(DomainSendingChange { pool: Some(Some(name.into())), ..Default::default() });
     let french = change(DomainSendingChange {
-        language: Some(Language::Fr),
+        language: Some(Language::FR),
         mta_sts_mode: Some(MtaStsMode::Enforce),
         ..Default::default()
     });
@@ -55,7 +55,7 @@ fn domain_settings_are_checked_and_only_operators_choose_the_pool() {
         assert!(bench.ask(invalid).is_err());
     }
     let sending = bench.directory.sending_of(&name("example.org")).unwrap();
-    assert_eq!((sending.language, sending.pool.as_deref()), (Some(Language::Fr), Some("bulk")));
+    assert_eq!((sending.language, sending.pool.as_deref()), (Some(Language::FR), Some("bulk")));
     assert_eq!(bench.directory.sending_of(&name("example.net")), Some(&DomainSending::default()));
     bench.done(Change::HoldSending { account: admin, reason: String::new() });
     bench.done(Change::DeleteDomain { domain });

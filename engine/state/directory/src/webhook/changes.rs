@@ -266,6 +266,7 @@ impl<'a> Changes<'a> {
             ("real_name", old.real_name != new.real_name),
             ("quota_bytes", old.quota_bytes != new.quota_bytes),
             ("role", old.role != new.role),
+            ("kind", old.kind() != new.kind()),
             ("services", old.services != new.services),
             ("locked", old.locked != new.locked),
             ("password", has_hash && old.password_ms != new.password_ms),

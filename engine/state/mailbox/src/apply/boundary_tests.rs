@@ -13,7 +13,7 @@ const OTHER: MailboxId = MailboxId(2);
 const AT: AccountRef = AccountRef { shard: ShardId(1), account: AccountId(7) };
 /// The accounts of the fixture that are deleted or moved. The other commands all go to [`AT`].
 const LEAVING: [AccountId; 2] = [AccountId(8), AccountId(9)];
-const RETENTION: Retention = Retention { keep_ms: 5, max_bytes: u64::MAX, max_records: 5 };
+const RETENTION: Retention = Retention { keep_ms: 5, max_bytes: u64::MAX, max_records: 5, legal_hold: None };
 
 fn run(tx: &mut Transaction, time_ms: u64, command: &Command) {
     let response =

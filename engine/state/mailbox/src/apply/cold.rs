@@ -99,6 +99,7 @@ impl Applier<'_> {
         let is_cold = content.cold.is_some();
         let state = self.new_email(content)?;
         self.queue_files_like(old, state.email)?;
+        self.copy_sent_by(old, state.email)?;
         if is_cold {
             let key = self.at.indexed(Kind::ColdSummary, old.0);
             let summary = read::row(&*self.tx, Kind::ColdSummary, &key, |row| Some(row.to_vec()))?;

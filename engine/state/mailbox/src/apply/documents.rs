@@ -7,7 +7,7 @@ use crate::documents::{
     DOCUMENTS_MAX_BYTES, Document, DocumentEdit, Keys, PROPERTIES_MAX_BYTES, Space, TOMBSTONES_MAX,
     collections, content, decode, documents, encode, is_transient, numbered,
 };
-use crate::history::{PAST_DOCUMENTS_MAX, PAST_DOCUMENTS_MAX_BYTES, PastDocument};
+use crate::history::{PAST_DOCUMENTS_MAX, PAST_DOCUMENTS_MAX_BYTES, PastDocument, Retention};
 use crate::key::Kind;
 use crate::read;
 use crate::watch::Notification;
@@ -15,6 +15,8 @@ use estafette_storage::Family;
 
 /// The maximum number of edits in one command.
 const EDITS_MAX: usize = 256;
+/// The limits under which a version leaves the history at once, so that only a legal hold keeps it.
+const NO_HISTORY: Retention = Retention { keep_ms: 0, max_bytes: 0, max_records: 0, legal_hold: None };
 
 fn check_name(name: &str) -> Result<(), Refusal> {
     if (1..=DOCUMENT_NAME_MAX_BYTES).contains(&name.len()) { Ok(()) } else { Err(Refusal::BadName) }
@@ -30,9 +32,10 @@ impl Applier<'_> {
             return Err(Refusal::TooMuch.into());
         }
         let bytes_before = self.account.bytes;
+        let keeps_all = self.is_under_legal_hold()?;
         for edit in edits {
-            if let Some(limits) = self.limits() {
-                let lost = self.lost_by(edit, edits)?;
+            if let Some(limits) = self.limits().or(keeps_all.then_some(NO_HISTORY)) {
+                let lost = self.lost_by(edit, edits, keeps_all)?;
                 self.keep_documents(lost, &limits)?;
             }
             self.edit_documents(edit)?;
@@ -61,12 +64,13 @@ impl Applier<'_> {
         &self,
         edit: &DocumentEdit,
         all: &[DocumentEdit],
+        keeps_all: bool,
     ) -> Result<Vec<(PastDocument, Vec<u8>)>, Abort> {
         let (collection, name) = match edit {
             DocumentEdit::PutCollection { .. } | DocumentEdit::Put { expected: None, .. } => {
                 return Ok(Vec::new());
             }
-            DocumentEdit::DeleteCollection { collection } => return self.lost_with(collection),
+            DocumentEdit::DeleteCollection { collection } => return self.lost_with(collection, keeps_all),
             DocumentEdit::Put { collection, name, .. } | DocumentEdit::Delete { collection, name, .. } => {
                 (collection, name)
             }
@@ -85,8 +89,8 @@ impl Applier<'_> {
         Ok(vec![(PastDocument { collection: collection.clone(), name: name.clone(), document }, content)])
     }
 
-    /// Reads as many documents of a collection as the history can hold, and then its properties.
-    fn lost_with(&self, collection: &str) -> Result<Vec<(PastDocument, Vec<u8>)>, Abort> {
+    /// Reads as many documents of a collection as the history can hold, or all, and then its properties.
+    fn lost_with(&self, collection: &str, keeps_all: bool) -> Result<Vec<(PastDocument, Vec<u8>)>, Abort> {
         let keys = Keys(self.at, collection);
         let mut lost = Vec::new();
         let row: Option<Collection> = read::row(&*self.tx, Kind::Collection, keys.own(), decode)?;
@@ -94,8 +98,12 @@ impl Applier<'_> {
             return Ok(lost);
         };
         let past = |name, document| PastDocument { collection: collection.to_owned(), name, document };
-        let mut room = PAST_DOCUMENTS_MAX_BYTES.saturating_sub(properties.len() as u64);
-        for (_, (name, document)) in (1..PAST_DOCUMENTS_MAX).zip(documents(&*self.tx, keys)?) {
+        let (count_max, mut room) = if keeps_all {
+            (u64::MAX, u64::MAX)
+        } else {
+            (PAST_DOCUMENTS_MAX, PAST_DOCUMENTS_MAX_BYTES.saturating_sub(properties.len() as u64))
+        };
+        for (_, (name, document)) in (1..count_max).zip(documents(&*self.tx, keys)?) {
             if let Some(left) = room.checked_sub(document.size) {
                 let content = content(&*self.tx, keys, &document)?;
                 lost.push((past(name, document), content));

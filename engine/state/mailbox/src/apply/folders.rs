@@ -8,6 +8,7 @@ use crate::key::{HISTORY, Kind, MailboxRef, after};
 use crate::read;
 use crate::rows::{MailboxRow, NameRow, SpecialUse};
 use crate::watch::Notification;
+use estafette_record::format::FORMAT_V0_2;
 use estafette_types::{MailboxId, UidValidity};
 use estafette_types::{MailboxName, SEPARATOR};
 use std::num::NonZeroU32;
@@ -71,6 +72,9 @@ impl Applier<'_> {
         self.account.messages = self.account.messages.saturating_sub(u64::from(open.row.exists));
         if has_children {
             self.put_name(name, NameRow { mailbox: None, special_use: None })?;
+            if row.special_use.is_some() {
+                self.mark_family(name)?;
+            }
         } else {
             self.remove_name(name)?;
         }
@@ -107,6 +111,7 @@ impl Applier<'_> {
             let new = name.moved(from, to).map_err(|_| Refusal::BadName)?;
             self.remove_name(&name)?;
             self.put_name(&new, row)?;
+            self.mark_renamed(row)?;
             self.account.mailboxes = self.account.mailboxes.saturating_add(1);
             if self.is_subscribed(&name)? {
                 self.set_subscribed(&name, false)?;
@@ -158,7 +163,33 @@ impl Applier<'_> {
         }
         self.check_use_free(special_use)?;
         self.put_name(name, NameRow { special_use, ..row })?;
+        self.mark_family(name)?;
         Ok(Response::Done)
+    }
+
+    /// Restarts the retention time in and below a name that has gained or lost a special use.
+    fn mark_family(&mut self, name: &MailboxName) -> Result<(), Abort> {
+        for (other, row) in read::names(&*self.tx, self.at)? {
+            if other == *name || other.is_below(name) {
+                self.mark_renamed(row)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Restarts the retention time of a mailbox's messages, because another rule may now cover them. Apps
+    /// delete a folder by moving it below Trash.
+    fn mark_renamed(&mut self, name: NameRow) -> Result<(), Abort> {
+        let Some(id) = name.mailbox else { return Ok(()) };
+        if self.cluster_format < FORMAT_V0_2 {
+            return Ok(());
+        }
+        let open = self.open(id)?;
+        if open.row.exists > 0 {
+            let row = MailboxRow { renamed_ms: self.context.time_ms, ..open.row };
+            self.put(open.at.key(Kind::Mailbox, &[]), row.encode());
+        }
+        Ok(())
     }
 
     /// INBOX, which always exists.
@@ -197,6 +228,7 @@ impl Applier<'_> {
         let id = self.mailbox_or_create(&name)?;
         if self.name_row(&name)?.is_some_and(|row| row.special_use.is_none()) {
             self.put_name(&name, NameRow { mailbox: Some(id), special_use: Some(special_use) })?;
+            self.mark_family(&name)?;
         }
         Ok(id)
     }
@@ -211,6 +243,9 @@ impl Applier<'_> {
         self.check_mailbox_limit()?;
         if self.name_row(name)?.is_some() {
             self.remove_name(name)?;
+            if special_use.is_some() {
+                self.mark_family(name)?;
+            }
         }
         self.new_mailbox(name, special_use)
     }

@@ -59,6 +59,9 @@ impl Applier<'_> {
         let versions = std::mem::take(&mut self.versions);
         let dropped = std::mem::take(&mut self.dropped);
         let names = self.former_names();
+        if self.limits().is_none() {
+            return names.iter().try_for_each(|(mailbox, name)| self.discard_name(*mailbox, name));
+        }
         // Every dropped email has left a version.
         let Some(limits) = self.limits().filter(|_| !versions.is_empty() || !names.is_empty()) else {
             return Ok(());
@@ -134,7 +137,7 @@ impl Applier<'_> {
                 let bytes = head.bytes.saturating_add(last.size);
                 if last.size > limits.max_bytes || bytes > limits.max_bytes.saturating_mul(OVERDRAFT_FACTOR) {
                     head.evicted_ms = deleted_ms;
-                    self.erase_email(email)?;
+                    self.discard_email(email, last.mailbox, deleted_ms)?;
                     continue;
                 }
                 head.messages = head.messages.saturating_add(1);
@@ -239,8 +242,11 @@ impl Applier<'_> {
                 self.remove_row(version.key(self.at, sequence));
             }
         }
+        if let Record::Name { mailbox, name, .. } = &entry.record {
+            self.discard_name(*mailbox, name)?;
+        }
         if let Record::Document(past) = &entry.record {
-            past.chunks(self.at, sequence).for_each(|key| self.remove_row(key));
+            self.discard_document(sequence, past, entry.time_ms)?;
             head.document_bytes = head.document_bytes.saturating_sub(past.document.size);
             head.count_out(queue, count);
             return Ok(());
@@ -255,7 +261,8 @@ impl Applier<'_> {
             let Some(email) = named.take_if(|email| is_due(head, *email)) else { continue };
             head.count_out(queue, 1);
             if let Some(Deleted::Kept(kept)) = deleted.set(self.tx, email.0, None)? {
-                self.release(head, email, &kept)?;
+                head.count_out_email(&kept);
+                self.discard_email(email, kept.last.mailbox, kept.deleted_ms)?;
                 if is_eviction {
                     head.evicted_ms = head.evicted_ms.max(entry.time_ms);
                 }
@@ -266,12 +273,6 @@ impl Applier<'_> {
             self.put(queue.key(self.at, sequence), encode(&entry));
         }
         Ok(())
-    }
-
-    fn release(&mut self, head: &mut Head, email: EmailId, kept: &Kept) -> Result<(), Abort> {
-        head.messages = head.messages.saturating_sub(1);
-        head.bytes = head.bytes.saturating_sub(kept.last.size);
-        self.erase_email(email)
     }
 
     pub(super) fn history(&mut self, action: &HistoryAction) -> Result<Response, Abort> {
@@ -285,6 +286,9 @@ impl Applier<'_> {
                 let by_age = retention.filter(|_| !self.context.time_in_doubt);
                 let until_ms = by_age.map(|retention| now_ms.saturating_sub(retention.keep_ms));
                 outcome.more = self.drop_records(&mut head, until_ms, retention.as_ref(), DROPPED_MAX)?;
+                if let Some(until_ms) = until_ms {
+                    outcome.more |= self.release_preserved(until_ms)?;
+                }
             }
             HistoryAction::EraseAll => {
                 outcome.more = self.drop_records(&mut head, Some(u64::MAX), None, DROPPED_MAX)?;
@@ -389,7 +393,9 @@ impl Applier<'_> {
     /// ID. The command must give it a copy.
     fn revive(&mut self, head: &mut Head, old: EmailId, kept: &Kept) -> Result<MessageState, Abort> {
         let state = self.duplicate_email(old)?;
-        self.release(head, old, kept)?;
+        head.count_out_email(kept);
+        // The content lives on under the new ID, so a legal hold has nothing to preserve.
+        self.erase_email(old)?;
         let mut deleted = Pages::new(self.at.history());
         deleted.set(self.tx, old.0, Some(Deleted::Restored(state.email)))?;
         deleted.write(self.tx);

@@ -146,6 +146,7 @@ impl Applier<'_> {
         self.remove_row(self.at.indexed(Kind::Email, email.0));
         self.release_content(email, &content);
         self.erase_texts(email)?;
+        self.erase_sent_by(email)?;
         content.links.iter().try_for_each(|link| self.release_link(link))?;
         self.changes.push(Change::Erased { email, links: content.links });
         Ok(())
@@ -214,7 +215,12 @@ impl Applier<'_> {
         let erased = self.settle_emails(&mut tally)?;
         self.pending.email_pages.write(self.tx);
         self.log_events(&mut tally);
-        erased.into_iter().try_for_each(|id| self.erase_email(id))?;
+        for (id, mailbox) in erased {
+            match mailbox {
+                Some(mailbox) => self.discard_email(id, mailbox, self.context.time_ms)?,
+                None => self.erase_email(id)?,
+            }
+        }
         self.settle_tally(tally)
     }
 
@@ -246,14 +252,16 @@ impl Applier<'_> {
         Ok(())
     }
 
-    /// Returns the emails that have lost their last copy and that the history does not keep.
-    fn settle_emails(&mut self, tally: &mut Tally) -> Result<Vec<EmailId>, Abort> {
+    /// Returns the emails that have lost their last copy and that the history does not keep. Each comes
+    /// with the mailbox that it was in, unless it has never been in one.
+    fn settle_emails(&mut self, tally: &mut Tally) -> Result<Vec<(EmailId, Option<MailboxId>)>, Abort> {
         let mut erased = Vec::new();
         let mut effect = Effect::default();
         for (id, (Touched { row, is_updated }, last)) in std::mem::take(&mut self.pending.emails) {
             let before = self.pending.email_pages.get(&*self.tx, id.0)?;
             let thread = row.thread(id);
             let is_changed = before != Some(&row);
+            let was_in = before.and_then(|row| row.all.first()).map(|copy| copy.mailbox);
             effect.was.set(before);
             effect.set(&row, is_updated);
             self.count_email(tally, id, &effect)?;
@@ -263,7 +271,7 @@ impl Applier<'_> {
             if effect.is_dropped {
                 match last.filter(|_| self.limits().is_some()) {
                     Some(last) => self.dropped.push((id, last)),
-                    None => erased.push(id),
+                    None => erased.push((id, last.map(|last| last.mailbox).or(was_in))),
                 }
                 self.changes.push(Change::Dropped { email: id, thread });
             }

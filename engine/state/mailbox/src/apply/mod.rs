@@ -9,7 +9,7 @@
 //! mailboxes by ID, and `objects` stores objects and annotations. Every command ends in `index`
 //! and `threads`, which update emails, and in `log`, which records its changes. `history` keeps what
 //! they overwrite, `messages` writes the pages of a mailbox, and `cold` moves content to and from packs.
-//! `extracted` stores the texts of attached files.
+//! `extracted` stores the texts of attached files, and `legal_hold` preserves what would be erased.
 
 mod add;
 pub(crate) mod auto_reply;
@@ -24,12 +24,14 @@ mod extracted;
 mod folders;
 mod history;
 mod index;
+mod legal_hold;
 mod log;
 mod messages;
 mod mirror;
 mod objects;
 mod purge;
 mod request;
+mod sent_by;
 mod shard_move;
 mod threads;
 #[cfg(test)]
@@ -117,6 +119,9 @@ fn run(
     applier.retention = command.retention;
     applier.max_messages = command.max_messages;
     applier.cluster_format = command.cluster_format.unwrap_or(FORMAT_FIRST);
+    if let Some(revision) = command.retention.and_then(|retention| retention.legal_hold) {
+        applier.follow_legal_hold(revision, true)?;
+    }
     if let Some(id) = command.request {
         if let Some(before) = applier.stored_response(id)? {
             return Ok(before);
@@ -182,6 +187,10 @@ pub(crate) struct Applier<'a> {
     cluster_format: u32,
     /// The creation time and the keywords of the mailboxes that the command has deleted.
     deleted_mailboxes: BTreeMap<MailboxId, (u64, KeywordTable)>,
+    /// The state of the legal hold, once the command has needed it.
+    legal_hold: Option<legal_hold::Loaded>,
+    /// Whether the command has preserved the name of a mailbox, which that state does not count.
+    has_preserved_names: bool,
 }
 
 /// A mailbox that the command modifies. [`Applier::close`] writes its row.
@@ -235,6 +244,8 @@ impl<'a> Applier<'a> {
             max_messages: None,
             cluster_format: FORMAT_FIRST,
             deleted_mailboxes: BTreeMap::new(),
+            legal_hold: None,
+            has_preserved_names: false,
         };
         if row.is_none() {
             applier.create_default_mailboxes()?;
@@ -303,6 +314,8 @@ impl<'a> Applier<'a> {
             Action::History(action) => self.history(action),
             Action::Cold(action) => self.cold(action),
             Action::Extraction(action) => self.extraction(action),
+            Action::LegalHold { revision, is_in_force } => self.follow_legal_hold(*revision, *is_in_force),
+            Action::RecordSentBy { email, blob, by } => self.record_sent_by(*email, blob, by),
         }
     }
 
@@ -334,6 +347,7 @@ impl<'a> Applier<'a> {
         self.thread_pages.write(self.tx);
         self.expire_objects()?;
         self.write_log()?;
+        self.write_legal_hold()?;
         if self.before != Some(self.account) {
             self.tx.put(Family::Row, self.at.key(Kind::Account, &[]), self.account.encode());
         }

@@ -39,7 +39,8 @@ impl Shard {
 
     /// Applies a command, and checks all rows.
     fn run(&self, action: Action) -> Response {
-        let retention = Some(Retention { keep_ms: 1 << 20, max_bytes: 1 << 20, max_records: 1 << 20 });
+        let retention =
+            Some(Retention { keep_ms: 1 << 20, max_bytes: 1 << 20, max_records: 1 << 20, legal_hold: None });
         let command = Command { retention, ..Command::new(AT.account, action) };
         let context = Context { shard: AT.shard, time_ms: NOW_MS, time_in_doubt: false };
         let mut tx = self.store.transaction();

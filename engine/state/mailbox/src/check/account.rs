@@ -132,6 +132,7 @@ impl AccountCheck {
             Kind::Mirror => self.mirrored.extend(crate::mirror::check_row(parsed.tail, value)?),
             Kind::Senders => crate::senders::check_row(parsed.tail, value)?,
             Kind::Extraction => drop(crate::codec::decode::<estafette_types::EmailId>(value)?),
+            Kind::SentBy => drop(crate::codec::decode::<crate::SentBy>(value)?),
             Kind::Duplicates => drop(crate::duplicates::decode(value)?),
             Kind::Purging => drop(self.purging.insert(MailboxId(parsed.number()?))),
             _ => return None,

@@ -5,12 +5,17 @@ use super::index::{Balance, IndexCheck};
 use crate::email::Deleted;
 use crate::history::{Entry, Head, Record, VersionRow, decode};
 use crate::key::{HEAD, Kind, Parsed};
+use crate::legal_hold::{LegalHoldState, PreservedDocument, PreservedEmail};
 use crate::page::Page;
 
 #[derive(Default)]
 pub(super) struct HistoryCheck {
     stored: Head,
     counted: Head,
+    stored_legal_hold: LegalHoldState,
+    counted_legal_hold: LegalHoldState,
+    /// The size of the preserved documents, whose content rows are like those of the history.
+    preserved_document_bytes: u64,
     /// The records that the entries name, against those of the rows.
     records: Balance,
 }
@@ -38,8 +43,28 @@ impl HistoryCheck {
                 self.counted.document_bytes = self.counted.document_bytes.saturating_add(value.len() as u64);
                 self.records.found(parsed.tail, 1);
             }
+            Kind::LegalHold => self.stored_legal_hold = decode(value)?,
+            Kind::PreservedEmail => {
+                let email: PreservedEmail = decode(value)?;
+                index.contents.expect(parsed.long()?, 1);
+                self.counted_legal_hold.messages += 1;
+                self.counted_legal_hold.bytes = self.counted_legal_hold.bytes.saturating_add(email.size);
+            }
+            Kind::PreservedDocument => self.preserved_document(parsed, &decode(value)?)?,
+            Kind::PreservedName => drop(decode::<estafette_types::MailboxName>(value)?),
             _ => return None,
         }
+        Some(())
+    }
+
+    fn preserved_document(&mut self, parsed: Parsed<'_>, document: &PreservedDocument) -> Option<()> {
+        let size = document.past.document.size;
+        for key in document.past.chunks(parsed.at.owner(), parsed.long()?) {
+            self.records.expect(key.get(HEAD..)?, 1);
+        }
+        self.counted_legal_hold.documents += 1;
+        self.counted_legal_hold.bytes = self.counted_legal_hold.bytes.saturating_add(size);
+        self.preserved_document_bytes = self.preserved_document_bytes.saturating_add(size);
         Some(())
     }
 
@@ -70,11 +95,15 @@ impl HistoryCheck {
 
     /// Compares the sums of a complete account, whose rows begin with `key`.
     pub(super) fn finish(&self, key: &[u8], report: &mut Report) {
-        let HistoryCheck { stored, counted, records } = self;
+        let HistoryCheck { stored, counted, records, stored_legal_hold, counted_legal_hold, .. } = self;
         report.equal(key, "deleted messages of the history", stored.messages, counted.messages);
         report.equal(key, "bytes of the history", stored.bytes, counted.bytes);
         report.equal(key, "documents of the history", stored.documents.records, counted.documents.records);
-        report.equal(key, "bytes of past documents", stored.document_bytes, counted.document_bytes);
+        let document_bytes = stored.document_bytes.saturating_add(self.preserved_document_bytes);
+        report.equal(key, "bytes of past documents", document_bytes, counted.document_bytes);
+        report.equal(key, "preserved messages", stored_legal_hold.messages, counted_legal_hold.messages);
+        report.equal(key, "preserved documents", stored_legal_hold.documents, counted_legal_hold.documents);
+        report.equal(key, "preserved bytes", stored_legal_hold.bytes, counted_legal_hold.bytes);
         for (stored, counted) in stored.queues.iter().zip(&counted.queues) {
             report.equal(key, "records of the history", stored.records, counted.records);
         }

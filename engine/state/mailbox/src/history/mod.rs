@@ -55,6 +55,9 @@ pub struct Retention {
     #[n(1)] pub max_bytes: u64,
     /// The number of records in a queue beyond which the oldest are dropped early.
     #[n(2)] pub max_records: u64,
+    /// The revision of the legal hold that the proposer knows to be in force. It protects a shard that was
+    /// rebuilt from an earlier backup. It must be `None` before the cluster format of version 0.2 is active.
+    #[n(3)] pub legal_hold: Option<u64>,
 }
 
 /// An operation on the history.
@@ -62,7 +65,8 @@ pub struct Retention {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum HistoryAction {
-    /// Drops a batch of the records that exceed the command's [`Retention`].
+    /// Drops a batch of the records that exceed the command's [`Retention`], and of what a legal hold
+    /// has preserved if it was lifted as long ago.
     #[n(0)] Expire,
     /// Drops deleted emails for good. Live and unknown ones are skipped.
     #[n(1)] Erase(#[n(0)] Vec<EmailId>),
@@ -137,7 +141,7 @@ impl Retention {
                 return Ok(true);
             }
         }
-        Ok(false)
+        Ok(crate::LegalHoldState::read(rows, at)?.is_due(now_ms.saturating_sub(self.keep_ms)))
     }
 }
 
@@ -207,6 +211,11 @@ impl Head {
     pub(crate) fn count_out(&mut self, queue: Queue, records: u64) {
         let extent = self.extent_mut(queue);
         extent.records = extent.records.saturating_sub(records);
+    }
+
+    pub(crate) fn count_out_email(&mut self, kept: &Kept) {
+        self.messages = self.messages.saturating_sub(1);
+        self.bytes = self.bytes.saturating_sub(kept.last.size);
     }
 
     fn extent(mut self, queue: Queue) -> Extent {

@@ -91,7 +91,8 @@ pub(super) struct Run {
 impl Run {
     pub(super) fn new() -> Run {
         let at = AccountRef { shard: fresh_shard(), account: AccountId(1) };
-        let retention = Retention { keep_ms: KEEP_MS, max_bytes: u64::MAX, max_records: u64::MAX };
+        let retention =
+            Retention { keep_ms: KEEP_MS, max_bytes: u64::MAX, max_records: u64::MAX, legal_hold: None };
         let cluster_format = Some(FORMAT_NEWEST);
         let mut run =
             Run { at, retention, cluster_format, time_ms: START_MS, states: BTreeMap::new(), expired_ms: 0 };

@@ -157,6 +157,8 @@ impl Account {
             | Action::Revive
             | Action::Cold(_)
             | Action::Extraction(_)
+            | Action::LegalHold { .. }
+            | Action::RecordSentBy { .. }
             | Action::Clear { .. } => Err(Refusal::NoShardMove),
         }
     }

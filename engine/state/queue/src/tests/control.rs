@@ -165,3 +165,25 @@ fn cancelling_the_forwards_of_an_account_spares_the_other_recipients() {
     assert_eq!(stored(&store).owing(DsnKind::Failure), [0]);
     assert!(stored(&store).recipients[1].is_pending());
 }
+
+#[test]
+fn the_totals_of_a_journal_follow_its_reports() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = store(folder.path());
+    let mut report = entry(vec![recipient("archive@one.example")]);
+    report.control.journal = Some(JournalReport { domain: 7, scope: estafette_model::JournalScope::Domain });
+    let totals = |time_ms, command: Command| {
+        run(&store, time_ms, &command);
+        checked(&store);
+        let found = journal_backlogs(&store, SHARD).unwrap().pop();
+        found.map(|(domain, totals)| (domain.0, totals.reports, totals.delayed, totals.last_attempt_ms))
+    };
+    let other = EntryId([2; 16]);
+    let add = |id| Command::Enqueue { id, entry: Box::new(report.clone()) };
+    assert_eq!(totals(1000, add(ID)), Some((7, 1, 0, None)));
+    assert_eq!(totals(1000, add(other)), Some((7, 2, 0, None)));
+    assert_eq!(totals(1100, recorded(0, State::Pending)), Some((7, 2, 1, Some(1100))));
+    assert_eq!(totals(1200, recorded(0, State::Relayed)), Some((7, 1, 0, None)));
+    assert_eq!(totals(1300, Command::Hold { id: other, reason: "why".into() }), Some((7, 1, 1, None)));
+    assert_eq!(totals(1400, Command::Remove { id: other, bounce: false }), None);
+}

@@ -9,6 +9,7 @@ use std::mem::discriminant;
 const COMMANDS: &str = "src/fixtures/commands.hex";
 const RESPONSES: &str = "src/fixtures/responses.hex";
 const ROWS: &str = "src/fixtures/rows.hex";
+const JOURNAL_ROWS: &str = "src/fixtures/journal_rows.hex";
 
 const STATES: [State; 6] =
     [State::Pending, State::Delivered, State::Relayed, State::Passed, State::Failed, State::Expired];
@@ -136,6 +137,16 @@ fn commands_lead_to_the_same_rows() {
         );
     }
     fixture::check(ROWS, rows(&store).iter().map(|(key, value)| fixture::row(key, value)));
+}
+
+#[test]
+fn a_journal_report_leads_to_the_same_rows() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = store(folder.path());
+    let mut report = entry(vec![recipient("archive@example.net")]);
+    report.control.journal = Some(JournalReport { domain: 7, scope: estafette_model::JournalScope::Domain });
+    run(&store, 70_000, &Command::Enqueue { id: EntryId([1; 16]), entry: Box::new(report) });
+    fixture::check(JOURNAL_ROWS, rows(&store).iter().map(|(key, value)| fixture::row(key, value)));
 }
 
 #[test]

@@ -14,7 +14,7 @@ operations! {
         subject: Account,
         who: OwnerOr(Accounts),
         token: Area(Accounts),
-        open_to: [Support, DomainToken, AppPassword, SignInLink],
+        open_to: [Support, DomainToken, AppPassword, SignInLink, TeamMember],
         recent_sign_in: Never,
         audit: Nothing,
         duration: Short,

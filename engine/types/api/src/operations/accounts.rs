@@ -24,7 +24,7 @@ operations! {
         served: AfterBarrier,
     }
 
-    /// Creates an account.
+    /// Creates the account of a person, or a team mailbox or a room with its members.
     CreateAccount() {
         route: POST "/accounts",
         query: none,
@@ -49,7 +49,7 @@ operations! {
         subject: Account,
         who: OwnerOr(Accounts),
         token: Area(Accounts),
-        open_to: [Support, BillingToken, DomainToken, AppPassword, SignInLink],
+        open_to: [Support, BillingToken, DomainToken, AppPassword, SignInLink, TeamMember],
         recent_sign_in: Never,
         audit: Nothing,
         duration: Short,
@@ -67,6 +67,26 @@ operations! {
         token: Area(Accounts),
         open_to: [BillingToken, DomainToken, SignInLink],
         recent_sign_in: ForOthersAndStaff,
+        audit: Directory,
+        duration: Short,
+        served: AfterBarrier,
+    }
+
+    /// Changes the members of a team mailbox or a room, or the kind of an account.
+    ///
+    /// The account of a person that gets another kind loses all its credentials, is enabled, and has its
+    /// forwards to the outside paused. One that becomes a person loses its members, and has no password.
+    /// Only an administrator adds members or changes the kind, and not with a token.
+    ChangeTeam(account: String) {
+        route: PATCH "/accounts/{account}/team",
+        query: none,
+        request: json(TeamUpdate),
+        response: 200 json(AccountDetails),
+        subject: Account,
+        who: StaffWith(Accounts),
+        token: Area(Accounts),
+        open_to: [DomainToken],
+        recent_sign_in: Always,
         audit: Directory,
         duration: Short,
         served: AfterBarrier,
@@ -601,7 +621,7 @@ operations! {
         subject: Account,
         who: OwnerOr(Accounts),
         token: Area(Accounts),
-        open_to: [DomainToken],
+        open_to: [DomainToken, TeamMember],
         recent_sign_in: ForOthers,
         audit: Directory,
         duration: Short,

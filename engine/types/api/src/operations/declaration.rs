@@ -258,7 +258,8 @@ pub enum Token {
     Never,
     /// Every token, whatever its restrictions.
     Any,
-    /// A token that lists this area. Unless the area is `mail`, also one that lists no areas.
+    /// A token that lists this area. Unless the area [must be listed](TokenArea::must_be_listed), also one
+    /// that lists no areas.
     Area(TokenArea),
     /// Only a token that lists no areas.
     AllAreas,
@@ -284,6 +285,9 @@ pub enum Restricted {
     /// A session that a sign-in link has opened (decision 136). The operation must neither reveal nor
     /// divert mail.
     SignInLink,
+    /// A member of the team mailbox that is the subject, who then counts as its owner. The operation must
+    /// concern the mail, and make nothing that serves a member after its removal.
+    TeamMember,
     /// An account that must change its password first. The subject must be that account.
     MustChangePassword,
     /// An account that must set up a second factor first. The subject must be that account.

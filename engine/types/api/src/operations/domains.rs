@@ -143,6 +143,38 @@ operations! {
         served: AfterBarrier,
     }
 
+    /// Returns the signature template of a domain.
+    ShowSignatureTemplate(domain: String) {
+        route: GET "/domains/{domain}/signature",
+        query: none,
+        request: none,
+        response: 200 json(SignatureTemplate),
+        subject: Domain,
+        who: Administrator,
+        token: Area(Domains),
+        open_to: [Support, SignInLink],
+        recent_sign_in: Never,
+        audit: Nothing,
+        duration: Short,
+        served: AfterBarrier,
+    }
+
+    /// Replaces the signature template of a domain. An empty text removes it.
+    SetSignatureTemplate(domain: String) {
+        route: PUT "/domains/{domain}/signature",
+        query: none,
+        request: json(SignatureTemplate),
+        response: 200 json(SignatureTemplate),
+        subject: Domain,
+        who: Administrator,
+        token: Area(Domains),
+        open_to: [],
+        recent_sign_in: Always,
+        audit: Directory,
+        duration: Short,
+        served: AfterBarrier,
+    }
+
     /// Sets the recipient of mail to unknown addresses.
     SetCatchAll(domain: String) {
         route: PUT "/domains/{domain}/catch-all",

@@ -36,7 +36,9 @@ mod deleted;
 mod domains;
 mod erasures;
 mod filter;
+mod journals;
 mod leavers;
+mod legal_holds;
 mod mailboxes;
 mod mailing_lists;
 mod message_log;
@@ -49,6 +51,7 @@ mod plans;
 mod quarantine;
 mod queue;
 mod reports;
+mod retention;
 mod sending;
 mod sessions;
 mod settings;
@@ -79,5 +82,6 @@ export! {
     access, accounts, aliases, audit, backups, branding, certificates, cluster, credentials,
     customers, deleted, domains, erasures, filter, leavers, mailboxes, message_log, monitoring,
     operators, plans, quarantine, queue, reports, sending, sessions, settings, sign_in, signing, support,
-    mailing_lists, old_server_checks, old_servers, old_server_moves, user_rules, webhooks,
+    mailing_lists, journals, old_server_checks, old_servers, old_server_moves, user_rules, webhooks,
+    retention, legal_holds,
 }

@@ -1,7 +1,6 @@
 //! Says in English what a declaration allows, for the OpenAPI document and the API reference.
 
 use super::{Audit, Declaration, RecentSignIn, Restricted, Subject, Token, Who};
-use crate::TokenArea;
 
 impl Declaration {
     /// Returns the rules of access as sentences: who may call the operation, with which credentials,
@@ -58,7 +57,7 @@ fn tokens(token: Token) -> String {
     match token {
         Token::Never => "none".to_owned(),
         Token::Any => "all".to_owned(),
-        Token::Area(TokenArea::Mail) => "only those that list the area `mail`".to_owned(),
+        Token::Area(area) if area.must_be_listed() => format!("only those that list the area `{area}`"),
         Token::Area(area) | Token::AllAreasOr(area) => format!("the area `{area}`, or no listed areas"),
         Token::AllAreas => "only those that list no areas".to_owned(),
     }
@@ -71,6 +70,7 @@ fn restricted(restricted: Restricted) -> &'static str {
         Restricted::DomainToken => "tokens for one domain",
         Restricted::AppPassword => "app passwords",
         Restricted::SignInLink => "sessions of sign-in links",
+        Restricted::TeamMember => "members of a team mailbox",
         Restricted::MustChangePassword => "accounts that must change their password",
         Restricted::MustSetUpSecondFactor => "accounts that must set up a second factor",
     }

@@ -58,6 +58,97 @@ operations! {
         served: AfterBarrier,
     }
 
+    /// Lists the languages that accounts and domains can choose.
+    ListLanguages() {
+        route: GET "/languages",
+        query: none,
+        request: none,
+        response: 200 page(LanguageSummary),
+        subject: None,
+        who: User,
+        token: Any,
+        open_to: [],
+        recent_sign_in: Never,
+        audit: Nothing,
+        duration: Short,
+        served: AfterBarrier,
+    }
+
+    /// Returns all English texts, as a template for a translation.
+    ShowLanguageTemplate() {
+        route: GET "/language-template",
+        query: none,
+        request: none,
+        response: 200 json(LanguageFiles),
+        subject: None,
+        who: Operator,
+        token: AllAreas,
+        open_to: [],
+        recent_sign_in: Never,
+        audit: Nothing,
+        duration: Short,
+        served: AfterBarrier,
+    }
+
+    /// Returns the files that were imported for a language.
+    ShowLanguage(
+        /// The tag of the language, such as `pt-BR`.
+        language: String
+    ) {
+        route: GET "/languages/{language}",
+        query: none,
+        request: none,
+        response: 200 json(LanguageFiles),
+        subject: None,
+        who: Operator,
+        token: AllAreas,
+        open_to: [],
+        recent_sign_in: Never,
+        audit: Nothing,
+        duration: Short,
+        served: AfterBarrier,
+    }
+
+    /// Adds or corrects a language on all nodes. The files replace those of an earlier import.
+    ///
+    /// The error `invalid-translation` names the file and the line of each fault.
+    ImportLanguage(
+        /// The tag of the language, such as `pt-BR`.
+        language: String
+    ) {
+        route: PUT "/languages/{language}",
+        query: none,
+        request: json(LanguageFiles),
+        response: 200 json(LanguageSummary),
+        subject: None,
+        who: Operator,
+        token: AllAreas,
+        open_to: [],
+        recent_sign_in: Always,
+        audit: Directory,
+        duration: Short,
+        served: AfterBarrier,
+    }
+
+    /// Deletes the imported files of a language. Its built-in texts remain.
+    DeleteLanguage(
+        /// The tag of the language, such as `pt-BR`.
+        language: String
+    ) {
+        route: DELETE "/languages/{language}",
+        query: none,
+        request: none,
+        response: 200 json(Empty),
+        subject: None,
+        who: Operator,
+        token: AllAreas,
+        open_to: [],
+        recent_sign_in: Always,
+        audit: Directory,
+        duration: Short,
+        served: AfterBarrier,
+    }
+
     /// Returns the sender and the default language of invitations, warnings and other service mail.
     ShowServiceMail() {
         route: GET "/service-mail",

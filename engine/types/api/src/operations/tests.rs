@@ -73,6 +73,16 @@ fn an_app_password_changes_nothing_but_its_own_mail() {
 }
 
 #[test]
+fn a_member_of_a_team_gets_only_what_an_owner_does_without_a_recent_sign_in() {
+    assert_none(|one| {
+        let is_of_owner = matches!(one.who, Who::OwnerOr(_) | Who::OwnerOrWebmail | Who::OwnerOfHistory);
+        let is_daily = one.recent_sign_in != super::RecentSignIn::Always && one.token != Token::Never;
+        one.is_open_to(Restricted::TeamMember)
+            && !(one.subject == Subject::Account && is_of_owner && is_daily)
+    });
+}
+
+#[test]
 fn a_token_for_one_domain_reaches_no_customer() {
     assert_none(|one| one.is_open_to(Restricted::DomainToken) && one.subject == Subject::Customer);
 }

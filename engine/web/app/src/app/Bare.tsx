@@ -1,5 +1,5 @@
 import { useBranding } from '@/branding';
-import { LANGUAGES, setLanguage, useLanguage, useT, type Language } from '@/i18n';
+import { LANGUAGES, setLanguage, useLanguage, useT } from '@/i18n';
 import logo from '@/styles/logo.svg';
 import { Languages } from 'lucide-react';
 import type { ReactNode } from 'react';
@@ -30,9 +30,9 @@ export function Bare({ children }: { children: ReactNode }) {
           <select
             aria-label={t('language')}
             value={language}
-            onChange={({ target }) => void setLanguage(target.value as Language)}
+            onChange={({ target }) => void setLanguage(target.value)}
           >
-            {Object.entries(LANGUAGES).map(([code, label]) => (
+            {LANGUAGES.map(({ tag: code, name: label }) => (
               <option key={code} value={code} lang={code}>
                 {label}
               </option>

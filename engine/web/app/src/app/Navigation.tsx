@@ -5,7 +5,7 @@ import { useT } from '@/i18n';
 import { Dialog, Link, Loaded, Muted, SearchBox } from '@/ui';
 import { ArrowLeft, Building2, ChevronsUpDown, Globe, UserRound } from 'lucide-react';
 import { Fragment, useState, type ReactNode } from 'react';
-import { isOwner, isReseller, soleCustomer, useAccess, type Access } from './access';
+import { isMember, isOwner, isReseller, soleCustomer, useAccess, type Access } from './access';
 import { ACCOUNT, currentOf, CUSTOMER, DOMAIN, entriesOf, isStaff, OPERATOR } from './menu';
 import { sectionOf, type Entry } from './menu';
 import { fill, isWithin, type Screen } from './screens';
@@ -158,7 +158,7 @@ export function Navigation({ screen, place }: { screen?: Screen; place: Place })
     values: given,
     screen,
   });
-  if (!manages) {
+  if (!manages && !isMember(access, values)) {
     const entries = [...start, ...entriesOf(ACCOUNT, access, own)];
     return (
       <nav aria-label={t('navigation')}>
@@ -172,7 +172,10 @@ export function Navigation({ screen, place }: { screen?: Screen; place: Place })
       const head = isOwner(access, values) ? (
         <Subject name={t('my-account')} />
       ) : (
-        <Subject name={place.address ?? values.account} domain={place.domain} />
+        <Subject
+          name={place.address ?? values.account}
+          domain={manages ? place.domain : undefined}
+        />
       );
       return <Section head={head} {...list(ACCOUNT, values)} />;
     }

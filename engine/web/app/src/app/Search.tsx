@@ -49,7 +49,7 @@ export function Search({ place }: { place: Place }) {
         onFocus={() => setFocused(true)}
         onBlur={() => setFocused(false)}
       />
-      <kbd aria-hidden>{navigator.userAgent.includes('Mac') ? '⌘ K' : 'Ctrl K'}</kbd>
+      <kbd aria-hidden>{navigator.userAgent.includes('Mac') ? '⌘' : t('keycap-control')} K</kbd>
       <Suspense>
         {isFocused && (
           <Results {...{ input, place }} text={text.trim()} onDone={() => setText('')} />

@@ -68,11 +68,11 @@ function objectsOf(found: Schemas['SearchResults'], t: Translate, access: Access
       ...{ value: path`/domains/${name}`, label: name, icon: Globe },
       note: note('domain', description),
     })),
-    ...found.accounts.items.map(({ username, addresses, real_name }) => ({
+    ...found.accounts.items.map(({ username, addresses, real_name, kind }) => ({
       value: path`/accounts/${username}`,
       label: addresses[0]?.address ?? username,
       icon: UserRound,
-      note: note('account', real_name),
+      note: note(kind === 'person' ? 'account' : `search-kind-${kind}`, real_name),
     })),
     ...found.aliases.items.map(({ address }) => ({
       value: path`/domains/${address.split('@').at(-1) ?? ''}/aliases?alias=${address}`,

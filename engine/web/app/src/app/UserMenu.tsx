@@ -51,12 +51,12 @@ export function UserMenu() {
         ))}
       </Suspense>
       <MenuSection title={t('language')} selected={language}>
-        {Object.entries(LANGUAGES).map(([code, label]) => (
+        {LANGUAGES.map(({ tag: code, name: label }) => (
           <MenuItem
             key={code}
             id={code}
             label={label}
-            onAction={() => choose({ language: code as Language })}
+            onAction={() => choose({ language: code })}
           />
         ))}
       </MenuSection>

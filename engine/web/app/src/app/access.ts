@@ -7,7 +7,7 @@ import { createStore } from '@/store';
 import { useQuery } from '@tanstack/react-query';
 import { path, useAccount, type Params } from './url';
 
-export type Right = 'accounts' | 'aliases' | 'filter' | 'quarantine' | 'log' | 'tickets';
+export type Right = Schemas['Right'];
 export type Access = Schemas['Access'] & { account: string; operator: boolean };
 export type Allow = (access: Access, params: Params) => boolean;
 
@@ -100,6 +100,22 @@ export const mayInAccount =
   (right: Right = 'accounts'): Allow =>
   (access, params) =>
     (isOwner(access, params) && access.permissions.manager) || mayInDomain(right)(access, {});
+
+/** Whether the account is a team mailbox of which the user is a member. */
+export const isMember: Allow = (access, { account }) =>
+  access.permissions.manager && (access.teams ?? []).includes(account?.toLowerCase());
+
+/** For a screen about an account's mail, which the members of a team use as its owner would. */
+export const mayInMailbox =
+  (right?: Right): Allow =>
+  (access, params) =>
+    isMember(access, params) || mayInAccount(right)(access, params);
+
+/** Whether the user is here only as a member, who can neither pass mail on nor import or erase it. */
+export function useIsOnlyMember() {
+  const [access, params] = [useAccess(), { account: useAccount() }];
+  return isMember(access, params) && !mayInAccount()(access, params);
+}
 
 /** False for an operator's own login without an address, which receives no mail. */
 export const hasAddress: Allow = (access, { account }) =>

@@ -1,6 +1,8 @@
 # The search in the top bar. `search-words-TITLE` has further words that find a screen.
 
 search-alias = Alias
+search-kind-team = Team mailbox
+search-kind-room = Room
 search-more = There are more. Type further letters.
 search-words-creds-security-title = password, second factor, two-factor, 2FA, passkey, sessions, recovery
 search-words-own-replies = vacation, holiday, out of office, away
@@ -13,10 +15,14 @@ search-words-own-addresses = aliases, disposable, send as
 search-words-past-title = deleted, undo
 search-words-filter-account-title = junk, block, allow, virus
 search-words-filter-title = junk, block, allow, virus
-search-words-accounts-title = users, mailboxes
+search-words-accounts-title = users, mailboxes, team mailboxes, shared mailboxes, meeting rooms
 search-words-accounts-administration = quota, role, permissions, sending limits, disable, delete
+search-words-journal-title = archive, journaling, copy of all mail, compliance
+search-words-retention-title = delete old mail, expiry, empty Trash
+search-words-legal-hold-title = litigation, preserve, eDiscovery, evidence
 search-words-aliases-title = catch-all
 search-words-dns-title = MX, SPF, DKIM, DMARC
+search-words-signature-title = footer, disclaimer, legal notice
 search-words-certificates-title = TLS, SSL, ACME
 search-words-cluster-title = nodes, shards
 search-words-old-servers-title = migration, move, import, cPanel, Dovecot

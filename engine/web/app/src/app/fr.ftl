@@ -1,6 +1,8 @@
 # The search in the top bar. `search-words-TITLE` has further words that find a screen.
 
 search-alias = Alias
+search-kind-team = Boîte d’équipe
+search-kind-room = Salle
 search-more = Il y en a d’autres. Précisez la recherche.
 search-words-creds-security-title = mot de passe, second facteur, 2FA, clé d’accès, sessions, récupération
 search-words-own-replies = absence, vacances, congés, répondeur
@@ -13,10 +15,14 @@ search-words-own-addresses = alias, jetables, expéditeur
 search-words-past-title = supprimé, annuler
 search-words-filter-account-title = spam, bloquer, autoriser, virus
 search-words-filter-title = indésirables, bloquer, autoriser, virus
-search-words-accounts-title = utilisateurs, boîtes
+search-words-accounts-title = utilisateurs, boîtes partagées, boîtes d’équipe, équipes, salles de réunion
 search-words-accounts-administration = quota, rôle, autorisations, limites d’envoi, désactiver, supprimer
+search-words-journal-title = archive, archivage, copie de tout le courrier, conformité
+search-words-retention-title = rétention, supprimer les anciens messages, expiration, vider la corbeille
+search-words-legal-hold-title = litige, gel, préserver, preuve, legal hold
 search-words-aliases-title = catch-all, fourre-tout
 search-words-dns-title = MX, SPF, DKIM, DMARC
+search-words-signature-title = pied de page, mentions légales
 search-words-certificates-title = TLS, SSL, ACME
 search-words-cluster-title = nœuds, partitions
 search-words-old-servers-title = migration, transfert, importation, cPanel, Dovecot

@@ -1,4 +1,4 @@
-import { isLanguage, setLanguage, setTimeZone } from '@/i18n';
+import { closestLanguage, setLanguage, setTimeZone } from '@/i18n';
 import { setTheme } from './theme';
 
 export interface Preferences {
@@ -11,5 +11,6 @@ export interface Preferences {
 export async function applyPreferences({ language, time_zone, theme }: Preferences) {
   setTimeZone(time_zone);
   if (theme) setTheme(theme);
-  if (isLanguage(language)) await setLanguage(language);
+  const offered = closestLanguage(language);
+  if (offered) await setLanguage(offered);
 }

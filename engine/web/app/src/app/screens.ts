@@ -35,7 +35,7 @@ export interface Screen {
   crumb?: (params: Params) => string;
   /** Needs no sign-in. Implies `bare`. */
   public?: boolean;
-  /** Needs only the messages that locales/en-public.ts lists, or loads further ones itself. */
+  /** Needs only the messages of the set `public` in scripts/languages.ts, or loads further ones itself. */
   light?: boolean;
   /** Has no navigation. */
   bare?: boolean;

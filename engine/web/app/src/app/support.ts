@@ -14,14 +14,14 @@ const SCREENS = [
   ...below('/operator', 'jobs tickets queue log statistics plans'),
   '/customers',
   '/customers/$customer',
-  ...below('/customers/$customer', 'branding single-sign-on ldap'),
+  ...below('/customers/$customer', 'branding retention single-sign-on ldap'),
   '/domains',
   '/domains/$domain',
   ...below('/domains/$domain', 'settings accounts aliases filter log statistics dns delegates'),
-  ...below('/domains/$domain', 'permissions audit tickets'),
+  ...below('/domains/$domain', 'permissions retention audit tickets'),
   '/accounts/$account',
   ...below('/accounts/$account', 'administration security forwarding auto-replies rules addresses'),
-  ...below('/accounts/$account', 'devices preferences spam log sharing support'),
+  ...below('/accounts/$account', 'devices preferences retention spam log sharing support'),
 ];
 const PATTERNS = SCREENS.map((path) => new RegExp(`^${path.replace(/\$\w+/g, '[^/]+')}/?([?#]|$)`));
 

@@ -224,6 +224,20 @@ export async function readPrincipal(options?: Options) {
   return { name: content(answer, 'displayname'), addresses: addressSet(answer) };
 }
 
+/** The rooms in the directory of the user's domain, by name. */
+export async function listRooms() {
+  const search =
+    '<D:property-search><D:prop><C:calendar-user-type/></D:prop><D:match>ROOM</D:match></D:property-search>' +
+    '<D:prop><D:displayname/><C:calendar-user-address-set/></D:prop>';
+  const body = xml('D:principal-property-search', search);
+  const answer = await multistatus('REPORT', home('principals'), '0', body);
+  return elements(answer, 'response')
+    .flatMap((each) =>
+      addressSet(each).map((email) => ({ name: content(each, 'displayname'), email })),
+    )
+    .sort((a, b) => a.name.localeCompare(b.name));
+}
+
 const idOf = (collection: string) => collection.split('/').at(-2) ?? '';
 
 function toCollection(response: Element): Collection {

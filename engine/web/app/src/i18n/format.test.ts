@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { createFormat } from './format';
 
-test('sizes follow the language', () => {
+test('the number in a size follows the language', () => {
   const sizes = [0, 1023, 1536, 5 * 1024 ** 3];
-  const written = (language: 'en' | 'fr') =>
+  const written = (language: string) =>
     sizes.map((size) => createFormat(language).size(size).replace(/\s/g, ' '));
   expect(written('en')).toEqual(['0 B', '1,023 B', '1.5 KB', '5 GB']);
-  expect(written('fr')).toEqual(['0 o', '1 023 o', '1,5 Ko', '5 Go']);
+  expect(written('fr')).toEqual(['0 B', '1 023 B', '1,5 KB', '5 GB']);
 });
 
 test('a time follows the time zone, and a day does not', () => {

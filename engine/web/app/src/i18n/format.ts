@@ -1,7 +1,8 @@
 // Numbers, sizes and times in the user's language and time zone.
 
 import { createStore } from '@/store';
-import { useLanguage, type Language } from './messages';
+import type { Language } from './languages';
+import { translateOr, useLanguage } from './messages';
 
 /** An RFC 3339 time, a day (`2026-03-01`), or seconds since 1970. */
 export type Moment = string | number | Date;
@@ -22,10 +23,7 @@ export function setTimeZone(name?: string | null) {
 }
 
 /** Each unit is 1,024 times the one before, as in the server's settings. */
-export const SIZE_UNITS = {
-  en: ['B', 'KB', 'MB', 'GB', 'TB', 'PB'],
-  fr: ['o', 'Ko', 'Mo', 'Go', 'To', 'Po'],
-};
+export const sizeUnits = () => translateOr('size-units', 'B KB MB GB TB PB').split(' ');
 const TIME_UNITS = [
   ['year', 365 * 86400],
   ['month', 30 * 86400],
@@ -62,7 +60,7 @@ export function createFormat(language: Language, timeZone?: string) {
     percent: (share: number) => share.toLocaleString(locale, { style: 'percent' }),
     size(bytes: number) {
       const power = Math.min(5, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-      return `${number(bytes / 1024 ** power)}\u00a0${SIZE_UNITS[language][power]}`;
+      return `${number(bytes / 1024 ** power)}\u00a0${sizeUnits()[power] ?? ''}`;
     },
     date: time({ dateStyle: 'medium' }),
     dateTime: time({ dateStyle: 'medium', timeStyle: 'short' }),

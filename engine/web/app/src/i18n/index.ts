@@ -1,3 +1,4 @@
 export * from './fold';
 export * from './format';
+export * from './languages';
 export * from './messages';

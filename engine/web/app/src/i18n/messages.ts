@@ -3,29 +3,44 @@
 import { ApiError } from '@/api/error';
 import { createStore, recall, remember } from '@/store';
 import { FluentBundle, FluentResource, type FluentVariable } from '@fluent/bundle';
+import type { TextSet } from 'virtual:texts';
+import { closestLanguage, loadSources, type Language, type Sources } from './languages';
 
-export const LANGUAGES = { en: 'English', fr: 'Français' };
-export type Language = keyof typeof LANGUAGES;
 export type Translate = (id: string, values?: Record<string, FluentVariable>) => string;
 
-const PUBLIC = { en: () => import('@/locales/en-public'), fr: () => import('@/locales/fr-public') };
-const MAIL = { en: () => import('@/locales/en-mail'), fr: () => import('@/locales/fr-mail') };
-const ALL = { en: () => import('@/locales/en'), fr: () => import('@/locales/fr') };
-let loaders = PUBLIC;
+let wantedSet: TextSet = 'public';
+let loadedSet: TextSet | undefined;
 let wanted: Language | undefined;
-let loaded = PUBLIC;
-let parsed: object | undefined;
 /** Whether a first screen of the manager has been opened. The mail's messages lack its own. */
 let isManaging = false;
 
-function translator(language: Language, sources: string[]) {
+/**
+ * A bundle of the messages of `own`, which may refer to those of `base`. Each language needs a bundle
+ * for its plural rules.
+ */
+function layer(language: Language, base: FluentResource[], own: FluentResource[]) {
   const bundle = new FluentBundle(language, { useIsolating: false });
-  for (const source of sources) bundle.addResource(new FluentResource(source));
+  for (const resource of [...base, ...own]) bundle.addResource(resource, { allowOverrides: true });
+  return { bundle, ids: new Set(own.flatMap(({ body }) => body.map(({ id }) => id))) };
+}
+
+export function translator(language: Language, sources: Sources) {
+  const parse = (texts: string[]) => texts.filter(Boolean).map((text) => new FluentResource(text));
+  const english = parse(sources.english);
+  const own = parse(sources.own);
+  // An imported text can name a value that a later release has dropped. The built-in one then serves.
+  const layers = [own, own.slice(0, 1)].map((resources) => layer(language, english, resources));
+  layers.push(...[english, english.slice(0, 1)].map((resources) => layer('en', own, resources)));
   const attempt = (id: string, values?: Record<string, FluentVariable>) => {
-    const pattern = bundle.getMessage(id)?.value;
-    const errors: Error[] = [];
-    const text = pattern ? bundle.formatPattern(pattern, values, errors) : id;
-    return { text, complete: Boolean(pattern) && errors.length === 0 };
+    let text = id;
+    for (const { bundle, ids } of layers) {
+      const pattern = ids.has(id) && bundle.getMessage(id)?.value;
+      if (!pattern) continue;
+      const errors: Error[] = [];
+      text = bundle.formatPattern(pattern, values, errors);
+      if (errors.length === 0) return { text, complete: true };
+    }
+    return { text, complete: false };
   };
   const t: Translate = (id, values) => {
     const { text, complete } = attempt(id, values);
@@ -35,47 +50,46 @@ function translator(language: Language, sources: string[]) {
   return { language, t, attempt };
 }
 
-const current = createStore(translator('en', []));
-
-export const isLanguage = (text: unknown): text is Language =>
-  typeof text === 'string' && Object.hasOwn(LANGUAGES, text);
+const current = createStore(translator('en', { english: [], own: [] }));
 
 /** The language last chosen in this browser, or else the first that the browser asks for. */
 export function preferredLanguage(): Language {
-  const asked = navigator.languages.map((tag) => tag.slice(0, 2));
-  return [recall('language'), ...asked].find(isLanguage) ?? 'en';
+  return [recall('language'), ...navigator.languages].map(closestLanguage).find(Boolean) ?? 'en';
 }
 
 export async function setLanguage(language: Language): Promise<void> {
   wanted = language;
-  const load = loaders[language];
-  const { default: sources } = await load();
+  const set = wantedSet;
+  const isLoaded = () => loadedSet === set && current.get().language === language;
+  if (isLoaded()) return;
+  const sources = await loadSources(language, set);
   // Another language, or more messages, may have been asked for meanwhile.
-  if (load !== loaders[wanted]) return setLanguage(wanted);
-  loaded = loaders;
+  if (language !== wanted || set !== wantedSet) return setLanguage(wanted);
+  if (isLoaded()) return;
+  loadedSet = set;
   document.documentElement.lang = language;
   remember('language', language);
-  if (sources !== parsed) current.set(translator(language, Object.values(sources)));
-  parsed = sources;
+  current.set(translator(language, sources));
 }
 
 /** Adds the messages of all features. */
 export async function loadAllMessages() {
-  loaders = ALL;
-  if (loaded !== loaders) await setLanguage(wanted ?? preferredLanguage());
+  wantedSet = 'all';
+  await setLanguage(wanted ?? preferredLanguage());
 }
 
 /** Makes sure of the messages of the manager's first screens. */
 export async function loadManagerMessages() {
   isManaging = true;
-  if (loaders !== PUBLIC) await loadAllMessages();
+  if (wantedSet !== 'public') await loadAllMessages();
 }
 
 /** Adds the messages that reading mail needs. */
 export async function loadMailMessages() {
   if (isManaging) return loadAllMessages();
-  if (loaders === PUBLIC) loaders = MAIL;
-  if (loaded === PUBLIC) await setLanguage(wanted ?? preferredLanguage());
+  if (wantedSet === 'public') wantedSet = 'mail';
+  if (loadedSet === undefined || loadedSet === 'public')
+    await setLanguage(wanted ?? preferredLanguage());
 }
 
 export const useLanguage = () => current.use().language;

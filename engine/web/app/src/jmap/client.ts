@@ -131,6 +131,8 @@ interface SharedAccount {
   name: string;
   maySend: boolean;
   mayCreateTopLevel: boolean;
+  /** Whether it is a team mailbox, in which the user acts as the owner. */
+  isTeam: boolean;
 }
 
 /** By their IDs, in the order of their names. Undefined until the server has named them. */
@@ -172,7 +174,8 @@ function sharedOf({ accounts }: SessionObject, ownId: string) {
     others.map(([id, { name, isReadOnly, accountCapabilities: has }]) => {
       const maySend = !isReadOnly && urn('submission') in has;
       const mayCreateTopLevel = Boolean(has[urn('mail')].mayCreateTopLevelMailbox);
-      return [id, { name, maySend, mayCreateTopLevel }];
+      const isTeam = Boolean(has['urn:estafette:jmap:webmail']?.isTeam);
+      return [id, { name, maySend, mayCreateTopLevel, isTeam }];
     }),
   );
 }

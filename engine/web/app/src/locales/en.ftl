@@ -34,7 +34,10 @@ domain = Domain
 account = Account
 state = State
 date = Date
+keycap-control = Ctrl
 size = Size
+# Six symbols, each for 1,024 times the one before.
+size-units = B KB MB GB TB PB
 actions = Actions
 description = Description
 enabled = Enabled

@@ -1,4 +1,4 @@
-import { SIZE_UNITS, useLanguage, useT } from '@/i18n';
+import { sizeUnits, useT } from '@/i18n';
 import { Eye, EyeOff } from 'lucide-react';
 import { useId, useState, type ComponentProps, type ReactNode } from 'react';
 import { IconButton } from './Button';
@@ -162,7 +162,7 @@ export function SizeField(
   },
 ) {
   const { value, onChange } = props;
-  const [t, units] = [useT(), SIZE_UNITS[useLanguage()]];
+  const [t, units] = [useT(), sizeUnits()];
   const [chosen, setPower] = useState<number>();
   const fitting = value
     ? [4, 3, 2].find((n) => value >= 1024 ** n && (value * 4) % 1024 ** n === 0)

@@ -32,24 +32,36 @@ async fn export(
     QueryParams(query): QueryParams<wire::ExportQuery>,
     request: Request,
 ) -> Result<Response, ApiError> {
+    let options = ExportOptions {
+        format: query.format,
+        with_settings: !matches!(caller.credential, Credential::Token { .. } | Credential::AppPassword),
+        with_history: caller.own().is_none_or(|own| own == account.id),
+        with_legal_hold: false,
+    };
+    archive(&api, caller, &account, options, request).await
+}
+
+/// Responds with the archive of an account. A node without its shard passes the request on.
+pub(crate) async fn archive(
+    api: &Api,
+    caller: Caller,
+    account: &Account,
+    options: ExportOptions,
+    request: Request,
+) -> Result<Response, ApiError> {
     let login = request.extensions().get::<VerifiedLogin>().cloned();
     let until_revoked = |body: Body| match login {
         Some(login) => login.until_revoked(body),
         None => body,
     };
-    if let Some(at) = proxy::remote_location(&api, account.id) {
-        let response = proxy::download(&api, caller, at, request.map(|_| Body::empty())).await?;
+    if let Some(at) = proxy::remote_location(api, account.id) {
+        let response = proxy::download(api, caller, at, request.map(|_| Body::empty())).await?;
         return Ok(response.map(until_revoked));
     }
     let worker = api.exports.try_admit(api.peers.claimant(account.id))?;
     let at = api.mail.account_ref(account.id).ok_or(Refusal::NoMailbox)?;
     api.mail.open_account(at).await?;
     let view = api.mail.account_view(api.mail.read_barrier(at).await?)?;
-    let options = ExportOptions {
-        format: query.format,
-        with_settings: !matches!(caller.credential, Credential::Token { .. } | Credential::AppPassword),
-        with_history: caller.own().is_none_or(|own| own == account.id),
-    };
     let pieces = estafette_import_export::export(Arc::clone(&api.mail), view, options, worker);
     let headers = [
         (header::CONTENT_TYPE, "application/x-tar".to_owned()),

@@ -16,13 +16,13 @@ const HEADER_BYTES: u64 = 16 * 1024;
 const FIELD_MAX_CHARS: usize = 300;
 
 /// Locates the mailboxes of an account, after a read barrier.
-pub(super) async fn locate(api: &Api, account: AccountId) -> Result<AccountRef, ApiError> {
+pub(crate) async fn locate(api: &Api, account: AccountId) -> Result<AccountRef, ApiError> {
     let at = api.mail.account_ref(account).ok_or(Refusal::NoMailbox)?;
     Ok(api.mail.read_barrier(at).await?)
 }
 
 /// Runs a scan of an account on a blocking thread.
-pub(super) async fn scan<T: Send + 'static>(
+pub(crate) async fn scan<T: Send + 'static>(
     api: &Api,
     at: AccountRef,
     work: impl FnOnce(&Arc<MailStore>) -> Result<T, ApiError> + Send + 'static,
@@ -55,13 +55,13 @@ pub(super) fn prefix(store: &Store, row: &MessageRow, with_body: bool) -> Result
 
 /// Reads the header fields that a listing shows, or nothing if the message is unreadable. The caller
 /// first calls [`MailStore::prefetch_headers`].
-pub(super) fn listed_header(mail: &MailStore, at: AccountRef, hash: BlobHash, size: u64) -> Vec<u8> {
+pub(crate) fn listed_header(mail: &MailStore, at: AccountRef, hash: BlobHash, size: u64) -> Vec<u8> {
     blob_prefix(mail.store(), hash, size, false)
         .unwrap_or_else(|_| mail.cold_header(at, &hash).unwrap_or_default().into())
 }
 
 /// Like [`prefix`], for a message that may have no row.
-pub(super) fn blob_prefix(
+pub(crate) fn blob_prefix(
     store: &Store,
     hash: BlobHash,
     size: u64,

@@ -5,7 +5,7 @@
 
 pub(crate) mod disposables;
 pub(crate) mod history;
-mod messages;
+pub(crate) mod messages;
 pub(crate) mod rule_runs;
 pub(crate) mod rules;
 pub(crate) mod scripts;

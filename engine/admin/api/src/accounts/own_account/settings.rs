@@ -78,6 +78,10 @@ async fn change_preferences(
     let before = api.directory().preferences(account).clone();
     input.time_zone.iter().flatten().try_for_each(|zone| check_time_zone(zone))?;
     let after = before.clone().updated(input);
+    // A deleted language must not keep its users from changing their other preferences.
+    if after.language != before.language {
+        crate::domains::languages::check_choice(&api, after.language)?;
+    }
     if after != before {
         commit(&api, caller, account, OwnerChange::SetPreferences(after.clone())).await?;
     }

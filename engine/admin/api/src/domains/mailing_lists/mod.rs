@@ -9,6 +9,7 @@ mod page;
 use super::branding;
 use crate::http::caller::Caller;
 use crate::http::extract::{Authorized, JsonBody};
+use crate::http::plain_page::PageTexts;
 use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -20,7 +21,7 @@ use estafette_api_types::operations as op;
 use estafette_delivery::lists::{MemberToken, list_id};
 use estafette_directory::{Change, ListChange, Refusal};
 use estafette_types::AccountId;
-use page::{Stage, Texts};
+use page::Stage;
 
 pub(crate) fn routes() -> Vec<Route> {
     routes![
@@ -71,8 +72,9 @@ fn render(api: &Api, token: Option<MemberToken>, stage: Stage, uri: &Uri, header
         None => branding::customer_of_host(&directory, headers),
     };
     let look = branding::look(&directory, customer);
+    let texts = PageTexts::for_request(&directory, uri, headers);
     drop(directory);
-    Texts::for_request(uri, headers).render(&look, stage, address.as_deref())
+    page::render(&texts, &look, stage, address.as_deref())
 }
 
 /// Handles [`op::ShowUnsubscribePage`].

@@ -411,6 +411,7 @@ pub(crate) fn not_recent() -> ApiError {
 impl Api {
     /// Commits a change that needs a recent sign-in if it [diverts mail](Directory::diverts_mail).
     pub(crate) async fn change_forwards(&self, caller: Caller, change: Change) -> Result<Reply, ApiError> {
+        self.check_member_change(caller, &change)?;
         let command = Command { actor: caller.actor, origin: caller.origin, change };
         let is_stale = matches!(caller.credential, Credential::Session { recent: false, .. });
         if is_stale && self.directory().diverts_mail(&command)? {

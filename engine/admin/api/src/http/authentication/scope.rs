@@ -57,7 +57,12 @@ impl Target<'_> {
     /// Whether a web session of `account` needs a recent sign-in.
     pub(super) fn needs_recent_sign_in(self, directory: &Directory, account: AccountId) -> bool {
         let Target::Operation(call) = self else { return false };
-        let is_own = || call.subject(directory) == Some(Owner::Account(account));
+        let is_team = || {
+            call.declaration.is_open_to(Restricted::TeamMember)
+                && crate::http::caller::find_account(directory, &call.subject_name)
+                    .is_some_and(|team| directory.acts_for(team.id, account))
+        };
+        let is_own = || call.subject(directory) == Some(Owner::Account(account)) || is_team();
         match call.declaration.recent_sign_in {
             RecentSignIn::Never => false,
             RecentSignIn::ForOthers => !is_own(),
@@ -148,7 +153,7 @@ impl Call {
         let has_area = match self.declaration.token {
             Token::Any => return true,
             Token::Never => false,
-            Token::Area(TokenArea::Mail) => lists(scope, TokenArea::Mail),
+            Token::Area(area) if area.must_be_listed() => lists(scope, area),
             Token::Area(area) | Token::AllAreasOr(area) => has_all_areas || lists(scope, area),
             Token::AllAreas => has_all_areas,
         };

@@ -71,6 +71,9 @@ fn refused(plain: Coded, refusal: &Refusal) -> Coded {
     if *refusal == Refusal::Ldap(estafette_directory::LdapRefusal::BindPasswordRequired) {
         return plain.field("bind_password");
     }
+    if *refusal == Refusal::Journal(estafette_directory::JournalRefusal::InvalidArchive) {
+        return plain.field("archive");
+    }
     if *refusal == Refusal::InvalidSuccessor {
         return plain.field("successor");
     }

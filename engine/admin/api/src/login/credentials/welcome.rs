@@ -6,6 +6,7 @@
 use super::links::check_recipient;
 use super::outcome::new_queue_id;
 use super::{login_name, status};
+use crate::domains::languages::check_choice;
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::http::extract::{self, Authorized, JsonBody};
@@ -136,6 +137,7 @@ impl Api {
         account: AccountId,
         language: Option<Language>,
     ) -> Result<(), ApiError> {
+        check_choice(self, language)?;
         let mut preferences = self.directory().preferences(account).clone();
         if preferences.language.is_none() && language.is_some() {
             preferences.language = language;
@@ -214,7 +216,7 @@ async fn send_settings(
     let to = recipient("to", input.to.as_deref())?;
     api.preset_language(caller, account.id, input.language).await?;
     let to = api.send_settings(caller, &account, to).await?;
-    let language = Some(language(&api.directory(), Some(account.id), account.domain));
+    let language = Some(language(&api.directory(), Some(account.id), account.domain).tag());
     Ok(Json(wire::NoticeRecipient { to: Some(to.to_string()), language }))
 }
 
@@ -226,7 +228,8 @@ pub(crate) struct Onboarding {
 
 impl Onboarding {
     /// Checks the member `onboarding` of a request, before anything is created.
-    pub(crate) fn parse(wanted: Option<wire::Onboarding>) -> Result<Onboarding, ApiError> {
+    pub(crate) fn parse(api: &Api, wanted: Option<wire::Onboarding>) -> Result<Onboarding, ApiError> {
+        check_choice(api, wanted.as_ref().and_then(|wanted| wanted.language))?;
         let send_to =
             recipient("onboarding.send_to", wanted.as_ref().and_then(|wanted| wanted.send_to.as_deref()))?;
         Ok(Onboarding { wanted, send_to })

@@ -1,11 +1,10 @@
-//! Renders the release page in English or French.
+//! Renders the release page.
 
 use super::LETTERS;
-use crate::http::plain_page::{Notice, language_of, respond};
+use crate::http::plain_page::{Notice, PageTexts, respond};
 use askama::Template;
-use axum::http::{HeaderMap, StatusCode, Uri};
+use axum::http::StatusCode;
 use axum::response::Response;
-use estafette_directory::Language;
 use estafette_spam_checks::state::Challenge;
 use estafette_spam_filter::link_name;
 use estafette_web::Look;
@@ -20,30 +19,10 @@ pub(super) enum Outcome {
     Unavailable,
 }
 
-/// All texts in one language.
-pub(super) struct Texts {
-    pub(super) language: &'static str,
-    /// The code and the name of the other language.
-    other: (&'static str, &'static str),
-    challenge: Notice,
-    recipient: &'static str,
-    subject: &'static str,
-    image: &'static str,
-    label: &'static str,
-    wrong: &'static str,
-    submit: &'static str,
-    listen: &'static str,
-    letter: &'static str,
-    delivered: Notice,
-    gone: Notice,
-    too_many: Notice,
-    unavailable: Notice,
-}
-
 #[derive(Template)]
 #[template(path = "message.html")]
 struct MessagePage<'a> {
-    texts: &'a Texts,
+    texts: &'a PageTexts,
     look: &'a Look,
     nonce: &'a str,
     notice: Notice,
@@ -53,7 +32,7 @@ struct MessagePage<'a> {
 #[derive(Template)]
 #[template(path = "challenge.html")]
 struct ChallengePage<'a> {
-    texts: &'a Texts,
+    texts: &'a PageTexts,
     look: &'a Look,
     nonce: &'a str,
     notice: Notice,
@@ -63,92 +42,22 @@ struct ChallengePage<'a> {
     was_wrong: bool,
 }
 
-impl Texts {
-    pub(super) const ENGLISH: &'static Texts = &Texts {
-        language: "en",
-        other: ("fr", "Français"),
-        challenge: (
-            "Release your message",
-            "Your message looks like spam, so it was quarantined. Enter the letters to have it delivered.",
-        ),
-        recipient: "To",
-        subject: "Subject",
-        image: "CAPTCHA of five letters. You can also listen to them below.",
-        label: "The five letters",
-        wrong: "The letters did not match. Please try again.",
-        submit: "Release my message",
-        listen: "Listen to the letters",
-        letter: "Letter",
-        delivered: ("Delivered", "Thank you: your message was delivered."),
-        gone: (
-            "Nothing to release",
-            "This message has already been delivered, or has expired from the quarantine.",
-        ),
-        too_many: ("Please wait", "There were too many wrong answers. Please try again in ten minutes."),
-        unavailable: (
-            "Please try again",
-            "The message cannot be delivered right now. Please try again later.",
-        ),
+pub(super) fn outcome(texts: &PageTexts, look: &Look, outcome: Outcome) -> Response {
+    let (id, status) = match outcome {
+        Outcome::Delivered => ("release-delivered", StatusCode::OK),
+        Outcome::Gone => ("release-gone", StatusCode::NOT_FOUND),
+        Outcome::TooManyAttempts => ("release-too-many", StatusCode::TOO_MANY_REQUESTS),
+        Outcome::Unavailable => ("release-unavailable", StatusCode::SERVICE_UNAVAILABLE),
     };
+    respond(status, |nonce| MessagePage { texts, look, nonce, notice: texts.notice(id) }.render())
+}
 
-    const FRENCH: &'static Texts = &Texts {
-        language: "fr",
-        other: ("en", "English"),
-        challenge: (
-            "Libérez votre message",
-            "Votre message ressemble à un courrier indésirable et a été placé en quarantaine. \
-             Saisissez les lettres pour qu’il soit distribué.",
-        ),
-        recipient: "À",
-        subject: "Objet",
-        image: "CAPTCHA de cinq lettres. Vous pouvez aussi les écouter ci-dessous.",
-        label: "Les cinq lettres",
-        wrong: "Les lettres ne correspondent pas. Veuillez réessayer.",
-        submit: "Libérer mon message",
-        listen: "Écouter les lettres (en anglais)",
-        letter: "Lettre",
-        delivered: ("Message distribué", "Merci, votre message a été distribué."),
-        gone: ("Rien à libérer", "Ce message a déjà été distribué, ou son délai de quarantaine a expiré."),
-        too_many: ("Veuillez patienter", "Trop de réponses étaient fausses. Réessayez dans dix minutes."),
-        unavailable: (
-            "Veuillez réessayer",
-            "Le message ne peut pas être distribué pour le moment. Réessayez plus tard.",
-        ),
-    };
-
-    pub(super) fn for_request(uri: &Uri, headers: &HeaderMap) -> &'static Texts {
-        match language_of(uri, headers) {
-            Language::En => Texts::ENGLISH,
-            Language::Fr => Texts::FRENCH,
-        }
-    }
-
-    pub(super) fn outcome(&self, look: &Look, outcome: Outcome) -> Response {
-        let (status, notice) = match outcome {
-            Outcome::Delivered => (StatusCode::OK, self.delivered),
-            Outcome::Gone => (StatusCode::NOT_FOUND, self.gone),
-            Outcome::TooManyAttempts => (StatusCode::TOO_MANY_REQUESTS, self.too_many),
-            Outcome::Unavailable => (StatusCode::SERVICE_UNAVAILABLE, self.unavailable),
-        };
-        respond(status, |nonce| MessagePage { texts: self, look, nonce, notice }.render())
-    }
-
-    pub(super) fn challenge(&self, look: &Look, challenge: &Challenge, was_wrong: bool) -> Response {
-        let status = if was_wrong { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK };
-        let link = &link_name(&challenge.id);
-        let notice = self.challenge;
-        respond(status, |nonce| {
-            ChallengePage {
-                texts: self,
-                look,
-                nonce,
-                notice,
-                link,
-                challenge,
-                letter_count: LETTERS,
-                was_wrong,
-            }
+pub(super) fn challenge(texts: &PageTexts, look: &Look, challenge: &Challenge, was_wrong: bool) -> Response {
+    let status = if was_wrong { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK };
+    let link = &link_name(&challenge.id);
+    let notice = texts.notice("release-challenge");
+    respond(status, |nonce| {
+        ChallengePage { texts, look, nonce, notice, link, challenge, letter_count: LETTERS, was_wrong }
             .render()
-        })
-    }
+    })
 }

@@ -47,7 +47,7 @@ struct Visit {
 
 impl Visit {
     fn new(mail: &Arc<MailStore>, at: AccountRef, user: AccountId) -> Visit {
-        let session = AccountSession::guest(Arc::clone(mail), at);
+        let session = AccountSession::guest(Arc::clone(mail), at, user);
         Visit { guest: Guest::new(Arc::clone(mail), user), session, directory: mail.watch_directory() }
     }
 

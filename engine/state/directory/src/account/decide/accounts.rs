@@ -16,7 +16,12 @@ use estafette_types::{AccountId, DomainId, LocalPart, Username};
 const ADDRESSES_MAX: usize = 1_000;
 
 impl Draft<'_> {
-    pub(crate) fn create_account(&mut self, domain: DomainId, new: &NewAccount) -> Result<Reply, Refusal> {
+    pub(crate) fn create_account(
+        &mut self,
+        domain: DomainId,
+        new: &NewAccount,
+        shared_kind: Option<crate::AccountKind>,
+    ) -> Result<Reply, Refusal> {
         let entry = self.directory.need_domain(domain)?;
         match self.yielding_alias(entry, &new.local) {
             Some(alias) => self.remove(RecordName::Alias(alias)),
@@ -24,7 +29,7 @@ impl Draft<'_> {
         }
         let prefix = self.directory.prefixes.get(&entry.record.prefix).ok_or(Refusal::InvalidPrefix)?;
         let mut prefix = prefix.clone();
-        let account = self.new_account(&entry.record, new, &mut prefix)?;
+        let account = Account { shared_kind, ..self.new_account(&entry.record, new, &mut prefix)? };
         self.check_growth(domain, Usage::default(), Usage::of_account(&account))?;
         let id = account.id;
         let username = account.username.clone();
@@ -87,6 +92,7 @@ impl Draft<'_> {
             created_ms: self.time_ms,
             password_ms: if new.password_hash.is_some() { self.time_ms } else { 0 },
             cut_off: None,
+            shared_kind: None,
         })
     }
 
@@ -137,6 +143,7 @@ impl Draft<'_> {
             created_ms: self.time_ms,
             password_ms: if password_hash.is_some() { self.time_ms } else { 0 },
             cut_off: None,
+            shared_kind: None,
         });
         Ok(id)
     }

@@ -78,7 +78,7 @@ impl Draft<'_> {
         Ok(Reply::Done)
     }
 
-    fn put_acl(&mut self, record: AclRecord) {
+    pub(super) fn put_acl(&mut self, record: AclRecord) {
         if record.grants.is_empty() {
             self.remove(RecordName::Acl(record.owner));
         } else {

@@ -3,6 +3,7 @@
 pub(crate) mod accounts;
 pub(crate) mod acl;
 pub(crate) mod imap_import;
+pub(crate) mod kind;
 pub(crate) mod members;
 pub(crate) mod owner;
 pub(crate) mod relocation;

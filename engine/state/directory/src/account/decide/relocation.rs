@@ -111,6 +111,7 @@ impl Draft<'_> {
         }
         let leaves_plan = to.record.customer != customer;
         if leaves_plan {
+            directory.check_archives(&[id].into(), None)?;
             self.check_growth(domain, Usage::default(), Usage::of_account(&account))?;
         }
         self.check_account_loop(&account)?;

@@ -61,6 +61,11 @@ impl Draft<'_> {
             HostingChange::Host { domain, host, service } => self.set_host(*domain, *service, host.as_ref()),
             HostingChange::WorkingHosts { domain, hosts } => self.set_working_hosts(*domain, hosts),
             HostingChange::ServiceMail(settings) => self.set_service_mail(settings),
+            HostingChange::Translation(language, texts) => self.set_translation(*language, texts.as_deref()),
+            HostingChange::Signature { domain, template } => {
+                self.set_signature_template(*domain, template.as_ref())
+            }
+            HostingChange::Journal { domain, change } => self.change_journal(*domain, change),
             HostingChange::AddressBook { domain, enabled } => {
                 let domain = self.edit_domain(*domain)?;
                 self.audit.changed("address-book", Some(domain.address_book), Some(*enabled));

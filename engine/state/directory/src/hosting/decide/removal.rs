@@ -153,12 +153,13 @@ impl<'a> Draft<'a> {
         shards.map(|shard| Removed { account: account.id, shard }).collect()
     }
 
-    /// Refuses if a remaining domain would lose its administrator.
+    /// Refuses if a remaining domain would lose its administrator, or the archive of its journal.
     fn check_administrators(&self, deletion: &Deletion, customer: CustomerId) -> Result<(), Refusal> {
         // All domains of an erased customer go, and they may administer each other.
         if self.directory.is_erased(Owner::Customer(customer)) {
             return Ok(());
         }
+        self.directory.check_archives(&deletion.accounts, deletion.domain)?;
         let staying = self
             .directory
             .customer_entries(customer)

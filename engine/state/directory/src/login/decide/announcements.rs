@@ -206,6 +206,10 @@ impl Draft<'_> {
         if by_system && !matches!(command.change, Change::OpenId(_)) {
             return;
         }
+        // An account that loses its login has no owner left to warn.
+        if matches!(command.change, Change::Team(_)) {
+            return;
+        }
         let directory = self.directory;
         let mut all: BTreeMap<AccountId, Changes> = BTreeMap::new();
         if let Some((before, after)) = self.subject(&command.change) {

@@ -84,6 +84,9 @@ impl Draft<'_> {
 
     fn create_api_token(&mut self, record: &mut SignInRecord, token: &ApiToken) -> Result<(), Refusal> {
         check_text("name", &token.name, false)?;
+        if token.scope.areas.iter().flatten().any(|area| *area >= crate::TokenArea::LegalHold) {
+            self.directory.need_format(crate::FORMAT_V0_2)?;
+        }
         if let Some(domain) = token.scope.domain {
             self.directory.need_domain(domain)?;
         }

@@ -5,7 +5,7 @@ use crate::decide::{Draft, Write, check_range, check_text};
 use crate::model::Destination;
 use crate::policy::permissions::{
     Activity, Delegation, Denial, DomainAccess, OWN_ALIASES_MAX, Permission, PermissionChoices,
-    PermissionScope, PermissionsChange, STAFF_MAX,
+    PermissionScope, PermissionsChange, Right, STAFF_MAX,
 };
 use crate::refusal::Refusal;
 use crate::store::indexes::destinations_of;
@@ -84,6 +84,9 @@ impl Draft<'_> {
         id: AccountId,
         after: Option<&Delegation>,
     ) -> Result<(), Refusal> {
+        if after.is_some_and(|after| after.rights.iter().any(|right| *right >= Right::LegalHold)) {
+            self.directory.need_format(crate::FORMAT_V0_2)?;
+        }
         let mut access = self.edit_staff(domain, id)?;
         let before = match after {
             Some(after) if after.rights.is_empty() => {
@@ -94,8 +97,8 @@ impl Draft<'_> {
         };
         check_count("delegates", access.delegates.len())?;
         let rights = |delegation: &Delegation| {
-            let names: Vec<String> = delegation.rights.iter().map(|right| format!("{right:?}")).collect();
-            names.join(" ").to_lowercase()
+            let names: Vec<&str> = delegation.rights.iter().map(|right| right.as_str()).collect();
+            names.join(" ")
         };
         self.audit.changed("rights", before.as_ref().map(rights), after.map(rights));
         self.audit.changed("locked-closed", before.map(|d| d.locked_closed), after.map(|d| d.locked_closed));

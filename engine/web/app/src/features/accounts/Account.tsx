@@ -38,6 +38,7 @@ import {
   useDeletion,
   type Account,
 } from './shared';
+import { KindAndMembers } from './Team';
 
 export default function Administration() {
   const t = useT();
@@ -60,6 +61,7 @@ export default function Administration() {
 
 function Panels({ account, domain }: { account: Account; domain: string }) {
   const [t, details, isReadOnly] = [useT(), useDomainDetails(domain), useReadOnly()];
+  const team = <KindAndMembers account={account} domain={domain} />;
   return (
     <Tabs
       label={t('account')}
@@ -69,9 +71,13 @@ function Panels({ account, domain }: { account: Account; domain: string }) {
           label: t('domains-general'),
           content: (
             <Grid>
-              <Loaded query={details}>
-                {(data) => <General account={account} details={data} />}
-              </Loaded>
+              <Stack>
+                {account.kind !== 'person' && team}
+                <Loaded query={details}>
+                  {(data) => <General account={account} details={data} />}
+                </Loaded>
+                {account.kind === 'person' && account.role === 'owner' && team}
+              </Stack>
               <Stack>
                 <Facts account={account} />
                 <MoveCard account={account.username} />
@@ -122,6 +128,8 @@ function General({ account, details }: { account: Account; details: Schemas['Dom
     },
     success: t('saved'),
   });
+  const hasLogin = account.kind === 'person';
+  const disabledHelp = hasLogin ? 'accounts-disabled-help' : 'team-disabled-help';
   const roles: Schemas['Role'][] = ['owner', 'domain-administrator'];
   if (access.operator || role === 'operator') roles.push('operator');
   return (
@@ -134,18 +142,18 @@ function General({ account, details }: { account: Account; details: Schemas['Dom
           autoComplete="off"
         />
         <QuotaFields form={form} details={details} />
-        <Select
-          {...form.field('role')}
-          label={t('accounts-role')}
-          disabled={!isAdministrator}
-          options={roles.map((value) => ({ value, label: t(`accounts-role-${value}`) }))}
-        />
+        {hasLogin && (
+          <Select
+            {...form.field('role')}
+            label={t('accounts-role')}
+            disabled={!isAdministrator}
+            options={roles.map((value) => ({ value, label: t(`accounts-role-${value}`) }))}
+          />
+        )}
         <Switch
           {...form.field('disabled')}
-          label={t('accounts-disabled')}
-          help={t(
-            account.imposed.includes('login') ? 'accounts-imposed' : 'accounts-disabled-help',
-          )}
+          label={t(hasLogin ? 'accounts-disabled' : 'accounts-disabled-short')}
+          help={t(account.imposed.includes('login') ? 'accounts-imposed' : disabledHelp)}
           disabled={account.imposed.includes('login') && !access.operator}
         />
         <Switch
@@ -204,7 +212,11 @@ function Removal({ account }: { account: Account }) {
     useDeletion(),
   ];
   return (
-    <Card tone="danger" title={t('accounts-removal')} description={t('accounts-removal-help')}>
+    <Card
+      tone="danger"
+      title={t('accounts-removal')}
+      description={account.kind === 'person' && t('accounts-removal-help')}
+    >
       <Row>
         <Button
           variant="danger"

@@ -4,6 +4,7 @@ import { DeletedAccounts, restoreAccount } from '@/features/domains/deletedLists
 import { SizeMeter, useDomainDetails, useWarnings } from '@/features/domains/shared';
 import { useT } from '@/i18n';
 import {
+  ActionMenu,
   Button,
   DataTable,
   Empty,
@@ -20,33 +21,57 @@ import {
   type BulkAction,
   type Column,
 } from '@/ui';
-import { Plus, Upload, Users } from 'lucide-react';
+import { DoorOpen, Plus, Upload, Users } from 'lucide-react';
 import { useState } from 'react';
 import { CreateAccount, SetQuota } from './dialogs';
 import {
   addressOf,
   changeAccount,
+  KINDS,
   removeAccount,
   State,
   statesOf,
   useDeletion,
   type Account,
 } from './shared';
+import { CreateTeam } from './Team';
 
 const STATES = ['enabled', 'disabled', 'locked', 'nearly-full'] as const;
 
 export default function Accounts() {
   const [t, domain] = [useT(), useDomain()];
   const details = useDomainDetails(domain);
-  const [creating, setCreating] = useState(false);
+  const [creating, setCreating] = useState<Schemas['AccountKind']>();
+  const close = () => setCreating(undefined);
+  const navigate = useNavigate();
+  const importPath = path`/domains/${domain}/accounts/import`;
+  const importing = {
+    label: t('import-title'),
+    icon: Upload,
+    onAction: () => navigate(importPath),
+  };
+  const otherKinds = [
+    { label: t('team-create-room'), icon: DoorOpen, onAction: () => setCreating('room') },
+    { label: t('team-create-team'), icon: Users, onAction: () => setCreating('team') },
+  ];
   const actions = (
     <>
-      <Button icon={Upload} to={path`/domains/${domain}/accounts/import`}>
-        {t('import-title')}
-      </Button>
-      <Button variant="primary" icon={Plus} onPress={() => setCreating(true)}>
+      <span className="wide-only">
+        <Button icon={Upload} to={importPath}>
+          {t('import-title')}
+        </Button>
+        {otherKinds.map(({ label, icon, onAction }) => (
+          <Button key={label} icon={icon} onPress={onAction}>
+            {label}
+          </Button>
+        ))}
+      </span>
+      <Button variant="primary" icon={Plus} onPress={() => setCreating('person')}>
         {t('accounts-create')}
       </Button>
+      <span className="narrow-only">
+        <ActionMenu items={[...otherKinds, importing]} />
+      </span>
     </>
   );
   return (
@@ -65,7 +90,10 @@ export default function Accounts() {
                 },
               ]}
             />
-            {creating && <CreateAccount details={data} onClose={() => setCreating(false)} />}
+            {creating === 'person' && <CreateAccount details={data} onClose={close} />}
+            {creating && creating !== 'person' && (
+              <CreateTeam kind={creating} details={data} onClose={close} />
+            )}
           </>
         )}
       </Loaded>
@@ -119,7 +147,7 @@ function List({ details }: { details: Schemas['DomainDetails'] }) {
       id: 'last_sign_in',
       header: t('accounts-last-sign-in'),
       sortable: true,
-      cell: (row) => time(row.last_sign_in_ms),
+      cell: (row) => row.kind === 'person' && time(row.last_sign_in_ms),
     },
     {
       id: 'last_received',
@@ -144,6 +172,8 @@ function List({ details }: { details: Schemas['DomainDetails'] }) {
         'username',
         'address',
         'name',
+        'kind',
+        'members',
         'quota_bytes',
         'used_bytes',
         'state',
@@ -154,6 +184,8 @@ function List({ details }: { details: Schemas['DomainDetails'] }) {
         row.username,
         addressOf(row),
         row.real_name,
+        row.kind,
+        row.team_members.join(' '),
         row.quota_bytes,
         row.used_bytes,
         statesOf(row, warnings)
@@ -202,7 +234,10 @@ function List({ details }: { details: Schemas['DomainDetails'] }) {
         bulk={bulk}
         load={(query, filters) => {
           const state = STATES.find((state) => state === filters.state);
-          return call(api.GET('/accounts', { params: { query: { ...query, domain, state } } }));
+          const kind = KINDS.find((kind) => kind === filters.kind);
+          return call(
+            api.GET('/accounts', { params: { query: { ...query, domain, state, kind } } }),
+          );
         }}
         rowKey={(row) => row.id}
         rowName={addressOf}
@@ -213,12 +248,25 @@ function List({ details }: { details: Schemas['DomainDetails'] }) {
             label: t('state'),
             options: STATES.map((value) => ({ value, label: t(`accounts-${value}`) })),
           },
+          {
+            id: 'kind',
+            label: t('team-kind'),
+            options: KINDS.map((value) => ({ value, label: t(`team-kind-${value}`) })),
+          },
         ]}
         rowActions={(row) => {
           const { label, each, undo } = row.disabled ? enable : disable;
           return [
             { label: t('edit'), onAction: () => navigate(`${link(row)}/administration`) },
-            { label: t('creds-security-title'), onAction: () => navigate(`${link(row)}/security`) },
+            row.kind === 'person'
+              ? {
+                  label: t('creds-security-title'),
+                  onAction: () => navigate(`${link(row)}/security`),
+                }
+              : {
+                  label: t('team-members'),
+                  onAction: () => navigate(`${link(row)}/administration`),
+                },
             { label, onAction: () => runBulk([row], addressOf, each, { undo }) },
             { label: t('delete'), danger: true, onAction: () => deletion.deleteOne(row) },
           ];

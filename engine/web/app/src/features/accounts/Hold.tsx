@@ -1,6 +1,7 @@
 // The hold on an account's outgoing mail, and the confirmation of an honest mailing.
 
 import { api, call, useGet, type Schemas } from '@/api';
+import { useIsOnlyMember } from '@/app';
 import { useT } from '@/i18n';
 import { Alert, Form, Stack, TextField, useForm } from '@/ui';
 import type { ReactNode } from 'react';
@@ -8,7 +9,9 @@ import type { ReactNode } from 'react';
 /** Shows nothing unless the account is held. */
 export function Hold({ account, children }: { account: string; children?: ReactNode }) {
   const t = useT();
-  const sender = useGet('/senders/{account}', { params: { path: { account } } }).data;
+  // A hold on a team is for its administrators to deal with.
+  const enabled = !useIsOnlyMember();
+  const sender = useGet('/senders/{account}', { params: { path: { account } } }, { enabled }).data;
   if (!sender?.hold) return null;
   const canConfirm = sender.proof === 'login' || sender.proof === 'code';
   return (

@@ -9,6 +9,8 @@ import { References, Successor } from './Successor';
 
 export type Account = Schemas['AccountDetails'];
 
+export const KINDS = ['person', 'team', 'room'] as const;
+
 export const ofAccount = (account: string) => ({ params: { path: { account } } });
 export const addressOf = (account: Account) => account.addresses[0]?.address ?? account.username;
 
@@ -102,12 +104,14 @@ const isFull = ({ services, used_bytes, quota_bytes }: Account, warnings?: Warni
 /** The messages that describe an account's state. */
 export function statesOf(account: Account, warnings?: Warnings) {
   const states = [
+    account.kind !== 'person' && `team-kind-${account.kind}`,
+    account.kind === 'team' && account.team_members.length === 0 && 'team-no-members',
     account.migration && account.migration !== 'moved' && 'accounts-unmoved',
     account.disabled && 'accounts-disabled-short',
     isFull(account, warnings) && 'accounts-state-full',
     account.locked && 'accounts-locked',
     account.ldap === 'left' && 'accounts-leaver',
-    !account.has_password && !account.ldap && 'accounts-no-password',
+    account.kind === 'person' && !account.has_password && !account.ldap && 'accounts-no-password',
     account.invitation_failure && 'accounts-invitation-failed',
     !account.services.mailbox && 'accounts-no-mailbox',
     account.dead_destinations.length > 0 && 'accounts-dead-destination',
@@ -117,6 +121,7 @@ export function statesOf(account: Account, warnings?: Warnings) {
 }
 
 const WARNING_STATES = [
+  'team-no-members',
   'accounts-invitation-failed',
   'accounts-leaver',
   'accounts-disabled-short',

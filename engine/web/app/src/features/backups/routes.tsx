@@ -1,4 +1,4 @@
-import { hasAddress, isOperator, mayInAccount, type Screen } from '@/app';
+import { hasAddress, isOperator, mayInMailbox, type Screen } from '@/app';
 import { DatabaseBackup } from 'lucide-react';
 
 export default [
@@ -13,7 +13,7 @@ export default [
     path: '/accounts/$account/backups',
     title: 'backups-title',
     load: () => import('./AccountBackups'),
-    allow: mayInAccount(),
+    allow: mayInMailbox(),
     nav: {
       icon: DatabaseBackup,
       group: 'settings',

@@ -32,3 +32,9 @@ audit-field-help-url = Help link
 audit-field-help-desk-url = Help desk URL
 audit-field-sender-address = Sender’s address
 audit-field-sender-name = Sender’s name
+
+audit-action-cluster-language-import = Language imported
+audit-action-cluster-language-delete = Imported language deleted
+error-invalid-language = Use a language tag such as de or pt-BR.
+error-unknown-translation = No files were imported for this language.
+error-invalid-translation = The files have errors: { $message }

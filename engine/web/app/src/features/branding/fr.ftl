@@ -32,3 +32,9 @@ audit-field-help-url = Lien d’aide
 audit-field-help-desk-url = URL du site d’assistance
 audit-field-sender-address = Adresse de l’expéditeur
 audit-field-sender-name = Nom de l’expéditeur
+
+audit-action-cluster-language-import = Langue importée
+audit-action-cluster-language-delete = Langue importée supprimée
+error-invalid-language = Utilisez un code de langue tel que de ou pt-BR.
+error-unknown-translation = Aucun fichier n’a été importé pour cette langue.
+error-invalid-translation = Les fichiers contiennent des erreurs : { $message }

@@ -25,6 +25,7 @@ import * as A from './actions';
 import { Availability } from './Availability';
 import { userIn } from './data';
 import { isAddress, isForeign } from './event';
+import { useRooms } from './rooms';
 import { FREQUENCIES, ONCE, suited, type Repeat } from './rule';
 import { repeatOf, type User } from './series';
 import * as T from './time';
@@ -211,6 +212,35 @@ function Reminders({ form }: Part) {
   );
 }
 
+/** A room is a guest that answers by itself. It also becomes the place, unless that was typed. */
+function RoomField({ form }: Part) {
+  const [t, rooms] = [useT(), useRooms()];
+  const { guests, location } = form.values;
+  const chosen = rooms.find((room) =>
+    guests.some(({ email }) => email.toLowerCase() === room.email),
+  );
+  const choose = (value: string) => {
+    const next = rooms.filter(({ email }) => email === value);
+    const others = guests.filter(
+      ({ email }) => ![chosen?.email, value].includes(email.toLowerCase()),
+    );
+    form.set('guests', [...others, ...next]);
+    if (!location.trim() || location === chosen?.name) form.set('location', next[0]?.name ?? '');
+  };
+  if (rooms.length === 0) return null;
+  return (
+    <Select<string>
+      label={t('calendar-room')}
+      value={chosen?.email ?? ''}
+      onChange={choose}
+      options={[
+        { value: '', label: t('calendar-room-none') },
+        ...rooms.map(({ name, email }) => ({ value: email, label: name })),
+      ]}
+    />
+  );
+}
+
 /** Who invites: the owner of the calendar, under the address that was chosen if it is theirs. */
 function organizerIn(calendar: Dav.Collection, user: User, chosen: string) {
   const actor = userIn(calendar, user);
@@ -295,7 +325,7 @@ interface Props {
 }
 
 export function Editor({ subject, calendars, user, onClose }: Props) {
-  const t = useT();
+  const [t, rooms] = [useT(), useRooms()];
   const old = 'stored' in subject ? subject : undefined;
   const latest = useRef(old);
   const initial =
@@ -306,14 +336,14 @@ export function Editor({ subject, calendars, user, onClose }: Props) {
   const chosen = ({ calendar }: Values) =>
     choices.find(({ href }) => href === calendar) ?? choices[0];
   const submit = async (values: Values) => {
-    const [fields, into] = [toFields(values), chosen(values)];
+    const [fields, into] = [toFields(values, rooms), chosen(values)];
     const actor = organizerIn(into, user, values.organizer);
     const base = latest.current;
     if (!base) return A.create(fields, fields.repeat, into.href, actor).then(() => true);
     const { calendar, stored, target } = base;
     try {
       const opened = { ...base, target: { ...target, user: actor } };
-      return await A.save(opened, differences(toFields(initial), fields), into.href);
+      return await A.save(opened, differences(toFields(initial, rooms), fields), into.href);
     } catch (error) {
       // The conflict is reported. Saving again applies the changes to the newer version.
       if (Dav.hasCode(error, 'dav-conflict')) {
@@ -344,6 +374,7 @@ export function Editor({ subject, calendars, user, onClose }: Props) {
               <TextField {...form.field('title')} label={t('calendar-event-title')} autoFocus />
               <When form={form} />
               <Repetition form={form} />
+              <RoomField form={form} />
               <TextField {...form.field('location')} label={t('calendar-location')} />
             </div>
           )}

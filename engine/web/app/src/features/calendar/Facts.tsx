@@ -58,6 +58,7 @@ function Attendee(props: { person: Person; organizes?: boolean; isGroup?: boolea
           `calendar-state-${isGroup && answer === 'NEEDS-ACTION' ? 'group' : answer.toLowerCase()}`,
         );
   const notes = [
+    person.isRoom && t('calendar-state-room'),
     organizes ? t('calendar-organizer') : state,
     group && t('calendar-through-group', { group }),
     delegator && t('calendar-in-place-of', { delegator }),

@@ -11,7 +11,6 @@ import FullCalendar, {
 } from '@fullcalendar/react';
 import dayGrid from '@fullcalendar/react/daygrid';
 import interaction from '@fullcalendar/react/interaction';
-import french from '@fullcalendar/react/locales/fr';
 import '@fullcalendar/react/skeleton.css';
 import theme from '@fullcalendar/react/themes/classic';
 import '@fullcalendar/react/themes/classic/theme.css';
@@ -29,7 +28,6 @@ import { colorOf, useWords } from './words';
 import { Zones } from './zones';
 
 const PLUGINS = [theme, dayGrid, timeGrid, interaction];
-const LOCALES = [french];
 const NAMES = { day: 'timeGridDay', week: 'timeGridWeek', month: 'dayGridMonth' };
 
 interface Props {
@@ -109,7 +107,7 @@ export function Grid({ view, day, user, occurrences, blocks, onOpen, onCreate }:
       <FullCalendar
         key={view}
         ref={calendar}
-        {...{ plugins: PLUGINS, locales: LOCALES, locale: words.locale, firstDay: words.firstDay }}
+        {...{ plugins: PLUGINS, locale: words.locale, firstDay: words.firstDay }}
         {...{ initialView: NAMES[view], initialDate: T.isoDay(day), timeZone: 'UTC', now, events }}
         {...{
           height: '100%',
@@ -126,6 +124,7 @@ export function Grid({ view, day, user, occurrences, blocks, onOpen, onCreate }:
           slotMinHeight: 26,
         }}
         allDayText={t('calendar-all-day')}
+        moreLinkText={(count) => t('calendar-more', { count })}
         dayHeaderFormat={
           view === 'month' ? { weekday: 'short' } : { weekday: 'short', day: 'numeric' }
         }

@@ -10,6 +10,7 @@ import { counter, respond } from './answers';
 import { expand, userIn, type Copy, type Occurrence } from './data';
 import * as E from './event';
 import { spanOf } from './period';
+import { reportRooms } from './rooms';
 import type { Repeat } from './rule';
 import * as S from './series';
 import { DAY, type Span, type Time } from './time';
@@ -78,9 +79,9 @@ const invites = (object: Component, user: S.User) =>
   );
 
 export async function create(fields: E.Fields, repeat: Repeat, calendar: string, user: S.User) {
-  const undo = await Dav.commit([
-    Dav.creation(calendar, serialize(S.create(fields, repeat, user))),
-  ]);
+  const creation = Dav.creation(calendar, serialize(S.create(fields, repeat, user)));
+  const undo = await Dav.commit([creation]);
+  reportRooms(creation);
   toast(translate('calendar-saved'), fields.guests.length > 0 ? {} : { undo });
 }
 
@@ -103,7 +104,8 @@ async function apply(opened: Opened, changes: S.Changes, scope: S.Scope, into?: 
   if (rest) writes.push(Dav.creation(into ?? home, serialize(rest)));
   const undo = await Dav.commit(writes);
   const moves = into && into !== home && !rest;
-  if (moves) await Dav.changing(() => Dav.move(stored.href, into));
+  if (moves) writes[0].href = await Dav.changing(() => Dav.move(stored.href, into));
+  if (changes.span || changes.repeat || changes.guests) reportRooms(writes[writes.length - 1]);
   const mails = [target.calendar, rest ?? changed].some((each) => invites(each, target.user));
   toast(translate('calendar-saved'), mails || moves ? {} : { undo });
 }

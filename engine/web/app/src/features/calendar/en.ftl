@@ -36,6 +36,7 @@ calendar-start-time = Start time
 calendar-end-day = End date
 calendar-end-time = End time
 calendar-ends-early = The end must not be before the start.
+calendar-more = +{ $count } more
 calendar-all-day = All day
 calendar-zone = Time zone
 calendar-floating = Local time, wherever you are
@@ -52,6 +53,16 @@ calendar-state-tentative = maybe
 calendar-state-declined = declined
 calendar-state-needs-action = no answer yet
 calendar-state-group = group
+calendar-state-room = room
+calendar-room = Room
+calendar-room-none = No room
+calendar-room-booked = { $room } is booked.
+calendar-room-taken = { $room } has declined. Choose another room or another time.
+calendar-room-partly = { $count ->
+    [one] { $room } has declined one occurrence, and is booked for the others.
+   *[other] { $room } has declined { $count } occurrences, and is booked for the others.
+}
+calendar-room-silent = { $room } has not answered yet, and may not be booked.
 calendar-reminders = Reminders
 calendar-reminder = Reminder: { $title }
 calendar-reminder-add = Add a reminder

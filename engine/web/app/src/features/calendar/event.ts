@@ -18,6 +18,7 @@ export interface Address {
   name: string;
   /** In lower case. */
   email: string;
+  isRoom?: boolean;
 }
 
 export interface Person extends Address {
@@ -92,6 +93,7 @@ export function readPerson(line: Line): Person {
   return {
     name: L.unescapeText(L.param(line, 'CN')),
     email: emailOf(line),
+    ...(/^ROOM$/i.test(L.param(line, 'CUTYPE')) && { isRoom: true }),
     answer: PARTSTATS.find((each) => each === answer) ?? 'NEEDS-ACTION',
     comment: L.param(line, COMMENT),
     group: address('MEMBER'),
@@ -233,8 +235,8 @@ function writeReminders(event: Component, reminders: number[]) {
 }
 
 function writeGuests(event: Component, guests: Address[], user: Address) {
-  const person = (name: string, { name: CN, email }: Address, params = {}) =>
-    L.line(name, mailto(email), { CN, ...params });
+  const person = (name: string, { name: CN, email, isRoom }: Address, params = {}) =>
+    L.line(name, mailto(email), { CN, ...(isRoom && { CUTYPE: 'ROOM' }), ...params });
   if (!L.first(event, 'ORGANIZER') && guests.length > 0) {
     const chair = person('ATTENDEE', user, { ROLE: 'CHAIR', PARTSTAT: 'ACCEPTED' });
     const isListed = L.all(event, 'ATTENDEE').some((line) => emailOf(line) === user.email);

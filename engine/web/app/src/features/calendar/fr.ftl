@@ -36,6 +36,7 @@ calendar-start-time = Heure de début
 calendar-end-day = Date de fin
 calendar-end-time = Heure de fin
 calendar-ends-early = La fin ne doit pas précéder le début.
+calendar-more = +{ $count } en plus
 calendar-all-day = Journée
 calendar-zone = Fuseau horaire
 calendar-floating = Heure locale, où que vous soyez
@@ -52,6 +53,16 @@ calendar-state-tentative = peut-être
 calendar-state-declined = a refusé
 calendar-state-needs-action = sans réponse
 calendar-state-group = groupe
+calendar-state-room = salle
+calendar-room = Salle
+calendar-room-none = Aucune salle
+calendar-room-booked = La salle { $room } est réservée.
+calendar-room-taken = La salle { $room } a refusé. Choisissez une autre salle ou un autre horaire.
+calendar-room-partly = { $count ->
+    [one] La salle { $room } a refusé une occurrence, et est réservée pour les autres.
+   *[other] La salle { $room } a refusé { $count } occurrences, et est réservée pour les autres.
+}
+calendar-room-silent = La salle { $room } n’a pas encore répondu, et n’est peut-être pas réservée.
 calendar-reminders = Rappels
 calendar-reminder = Rappel : { $title }
 calendar-reminder-add = Ajouter un rappel

@@ -53,13 +53,20 @@ export const guestsOf = ({ guests, typedGuest }: Values) =>
     email: email.toLowerCase(),
   }));
 
-export function toFields(values: Values): Fields & { repeat: Repeat } {
+/** Those guests who are among `rooms` are marked as rooms. */
+export function toFields(
+  values: Values,
+  rooms: Fields['guests'] = [],
+): Fields & { repeat: Repeat } {
   const { title, location, notes, reminders, busy, isPrivate } = values;
   const [from, to] = wallsOf(values);
   return {
     ...{ title, location, notes, reminders, busy, isPrivate },
     span: spanOf(from, to, values.allDay, values.zone),
-    guests: guestsOf(values),
+    guests: guestsOf(values).map((guest) => {
+      const room = rooms.find(({ email }) => email === guest.email);
+      return room ? { ...room, isRoom: true } : guest;
+    }),
     repeat: suited(values.repeat, from),
   };
 }

@@ -9,7 +9,8 @@ import { useQuery } from '@tanstack/react-query';
 import { Pencil, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { isValid } from './addresses';
-import { getIdentities, type Identity } from './draft';
+import { includesOwn } from './domainSignature';
+import { getIdentities, templateInUse, type Identity } from './draft';
 import { htmlToText, textToHtml } from './html';
 import { releaseImages, SignatureField, useSignatureImages } from './Signature';
 
@@ -17,14 +18,15 @@ const emails = (list: Address[] | null | undefined) => (list ?? []).map(({ email
 const addresses = (list: string[]) => list.map((email) => ({ name: null, email }));
 
 interface DialogProps {
+  account: string;
   identity?: Identity;
   view: Window;
   onSaved: () => Promise<unknown>;
   onClose: () => void;
 }
 
-function IdentityDialog({ identity, view, onSaved, onClose }: DialogProps) {
-  const [t, images] = [useT(), useSignatureImages(view, identity)];
+function IdentityDialog({ account, identity, view, onSaved, onClose }: DialogProps) {
+  const [t, images] = [useT(), useSignatureImages(view, account, identity)];
   const wrong = (list: string[]) => {
     const invalid = emails(addresses(list).filter((one) => !isValid(one)));
     const values = { list: invalid.join(', '), count: invalid.length };
@@ -57,12 +59,12 @@ function IdentityDialog({ identity, view, onSaved, onClose }: DialogProps) {
         : { create: { new: { ...properties, email: email.trim() } } };
       await images.store(signature, { name: null, email: email.trim() });
       try {
-        checked(await jmap<SetResponse>('Identity/set', change));
+        checked(await jmap<SetResponse>('Identity/set', { accountId: account, ...change }));
       } catch (error) {
         if (!(error instanceof JmapError && error.type === 'forbiddenFrom')) throw error;
         return false;
       }
-      await releaseImages(identity);
+      await releaseImages(account, identity);
       await onSaved();
       return true;
     },
@@ -83,29 +85,47 @@ function IdentityDialog({ identity, view, onSaved, onClose }: DialogProps) {
           />
         )}
         <TextField {...form.field('name')} label={t('mail-settings-name')} autoFocus={!!identity} />
-        <ListField
-          {...form.field('replyTo')}
-          label={t('mail-settings-reply-to')}
-          help={t('mail-settings-reply-to-help')}
-        />
-        <ListField
-          {...form.field('bcc')}
-          label={t('mail-settings-bcc')}
-          help={t('mail-settings-bcc-help')}
-        />
+        {/* Such an address would go on serving a member who has been removed. */}
+        {!account && (
+          <>
+            <ListField
+              {...form.field('replyTo')}
+              label={t('mail-settings-reply-to')}
+              help={t('mail-settings-reply-to-help')}
+            />
+            <ListField
+              {...form.field('bcc')}
+              label={t('mail-settings-bcc')}
+              help={t('mail-settings-bcc-help')}
+            />
+          </>
+        )}
         <SignatureField
           {...{ view, images }}
           value={form.values.signature}
           onChange={(html) => form.set('signature', html)}
         />
+        {identity?.template && (
+          <p className="muted">
+            {t(
+              includesOwn(identity.template)
+                ? 'mail-settings-domain-adds'
+                : 'mail-settings-domain-default',
+            )}
+          </p>
+        )}
       </Form>
     </Dialog>
   );
 }
 
-export function Identities() {
+/** `account` is that of a team, or '' for the user's own. */
+export function Identities({ account = '' }: { account?: string }) {
   const t = useT();
-  const query = useQuery({ queryKey: ['identities'], queryFn: () => getIdentities() });
+  const query = useQuery({
+    queryKey: ['identities', account],
+    queryFn: () => getIdentities(account),
+  });
   const [edited, setEdited] = useState<{ identity?: Identity; view: Window }>();
   const edit = async (identity?: Identity) => setEdited({ identity, view: await inertWindow() });
   const remove = async ({ id, email, images }: Identity) => {
@@ -113,7 +133,7 @@ export function Identities() {
     const body = t('mail-settings-delete-identity-body');
     if (!(await confirm({ title, body, action: t('delete'), danger: true }))) return;
     checked(await jmap<SetResponse>('Identity/set', { destroy: [id] }));
-    await releaseImages({ images });
+    await releaseImages(account, { images });
     await query.refetch();
   };
   return (
@@ -143,7 +163,11 @@ export function Identities() {
                     {identity.textSignature ||
                       (identity.htmlSignature
                         ? t('mail-settings-image-only')
-                        : t('mail-settings-no-signature'))}
+                        : t(
+                            templateInUse(identity)
+                              ? 'mail-settings-domain-signature'
+                              : 'mail-settings-no-signature',
+                          ))}
                   </p>
                 </div>
                 {identity.mayDelete && (
@@ -164,7 +188,12 @@ export function Identities() {
         )}
       </Loaded>
       {edited && (
-        <IdentityDialog {...edited} onSaved={query.refetch} onClose={() => setEdited(undefined)} />
+        <IdentityDialog
+          {...edited}
+          account={account}
+          onSaved={query.refetch}
+          onClose={() => setEdited(undefined)}
+        />
       )}
     </Card>
   );

@@ -1,8 +1,9 @@
 // The settings of the webmail. Each change is saved at once.
 
-import { path, useAccess } from '@/app';
+import { path, useAccess, useSearchParams } from '@/app';
 import { Device } from '@/features/offline/Device';
 import { useT } from '@/i18n';
+import { sharedAccounts } from '@/jmap';
 import { Button, Card, Grid, IconButton, Loaded, Page, Row, Select, Switch, toast } from '@/ui';
 import { X } from 'lucide-react';
 import { Identities } from './Identities';
@@ -11,6 +12,7 @@ import { Notifications } from './Notifications';
 import './settings.css';
 import { getMailSettings, saveMailSettings, useMailSettingsQuery } from './settings';
 import type { MailSettings } from './settings';
+import { Teams, TeamSettings } from './TeamSettings';
 
 const LAYOUTS = ['right', 'below', 'off'] as const;
 const REMOTE_CHOICES = ['ask', 'contacts', 'always'] as const;
@@ -155,6 +157,12 @@ function RemoteImages({ settings }: { settings: MailSettings }) {
 }
 
 export default function SettingsScreen() {
+  const [{ team: account = '' }] = useSearchParams();
+  const team = sharedAccounts.use()?.get(account);
+  return team?.isTeam ? <TeamSettings account={account} address={team.name} /> : <OwnSettings />;
+}
+
+function OwnSettings() {
   const [t, query, { account }] = [useT(), useMailSettingsQuery(), useAccess()];
   const actions = (
     <>
@@ -165,6 +173,7 @@ export default function SettingsScreen() {
   return (
     <Page title={t('mail-settings-title')} help={t('mail-settings-help')} actions={actions}>
       <Identities />
+      <Teams />
       <Loaded query={query}>
         {(settings) => (
           <>

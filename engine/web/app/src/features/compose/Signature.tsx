@@ -12,6 +12,7 @@ import { cidUrl, getIdentities, imageUrlIn, SIGNATURE_CID, toContent } from './d
 import type { Attachment, Identity } from './draft';
 import type { EditorHandle } from './Editor';
 import { fileOf, FilePicker, INLINE_TYPE } from './files';
+import { textToHtml } from './html';
 import { addToLibrary, listSignatures } from './library';
 
 const Editor = lazy(async () => ({ default: (await import('./Editor')).Editor }));
@@ -22,9 +23,9 @@ const IMAGE_MAX_BYTES = 1 << 20;
 const IMAGE_BOX_PX = { width: 400, height: 120 };
 
 /** Destroys the images that an identity had, unless a signature still shows them. */
-export async function releaseImages({ images = [] }: Partial<Identity> = {}) {
+export async function releaseImages(account: string, { images = [] }: Partial<Identity> = {}) {
   if (images.length === 0) return;
-  const [identities, stored] = await Promise.all([getIdentities(), listSignatures()]);
+  const [identities, stored] = await Promise.all([getIdentities(account), listSignatures(account)]);
   const used = identities.flatMap((one) => one.images);
   const holds = ({ attachments }: (typeof stored)[number], list: Attachment[]) =>
     attachments.some((part) => list.some(({ cid }) => cid === part.cid));
@@ -35,7 +36,7 @@ export async function releaseImages({ images = [] }: Partial<Identity> = {}) {
 }
 
 /** The images of a signature that is being edited. */
-export function useSignatureImages(view: Window, identity?: Identity) {
+export function useSignatureImages(view: Window, account: string, identity?: Identity) {
   const [t, f] = [useT(), useFormat()];
   const [shown, setShown] = useState(identity?.images ?? []);
   const [problem, setProblem] = useState<string>();
@@ -48,7 +49,7 @@ export function useSignatureImages(view: Window, identity?: Identity) {
       return void setProblem(t('mail-settings-image-refused', { limit: f.size(IMAGE_MAX_BYTES) }));
     }
     const [{ name, type, size }, cid] = [file, randomId() + SIGNATURE_CID];
-    const upload = uploadBlob(file).then(
+    const upload = uploadBlob(file, { account }).then(
       ({ blobId }) => ({ key: cid, name, type, size, cid, blobId }),
       (error) =>
         Promise.reject(new Error(t('compose-upload-failed', { name, reason: errorText(error) }))),
@@ -66,12 +67,16 @@ export function useSignatureImages(view: Window, identity?: Identity) {
   const store = async (html: string, from: Address) => {
     for (const [url, upload] of uploads) {
       if (!html.includes(`"${url}"`)) continue;
-      const body = `<p>${translate('mail-settings-image-note')}</p><img alt="" src="${url}">`;
-      await addToLibrary('signature', {
-        ...toContent(view, { isHtml: true, body, attachments: [await upload] }),
-        from: [from],
-        subject: translate('mail-settings-image-subject', { address: from.email }),
-      });
+      const body = `${textToHtml(translate('mail-settings-image-note'))}<img alt="" src="${url}">`;
+      await addToLibrary(
+        'signature',
+        {
+          ...toContent(view, { isHtml: true, body, attachments: [await upload] }),
+          from: [from],
+          subject: translate('mail-settings-image-subject', { address: from.email }),
+        },
+        account,
+      );
       uploads.delete(url);
     }
   };

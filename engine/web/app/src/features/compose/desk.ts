@@ -203,9 +203,8 @@ const currentIdentities = (account: string) =>
 
 /** A message is written in the account that it concerns if the user may, and else in their own. */
 async function sendingAccount(request: ComposeRequest) {
-  if (request.mode === 'mailto') return '';
   const account =
-    request.mode === 'new'
+    request.mode === 'new' || request.mode === 'mailto'
       ? (request.account ?? '')
       : accountOf('emailId' in request ? request.emailId : request.emailIds[0]);
   if (account) await getMailboxes(account);

@@ -3,6 +3,7 @@
 import { accountOf, bareId, blobIn, downloadUrl, jmap, JmapError } from '@/jmap';
 import type { Address, GetResponse } from '@/jmap';
 import { distinct, parseAddresses } from './addresses';
+import { fillSignature, includesOwn, type SignatureTemplate } from './domainSignature';
 import { cleanHtml, htmlToText, parseBody, SIGNATURE_CLASS, textToHtml } from './html';
 import { listSignatures } from './library';
 import type { Source } from './requests';
@@ -26,6 +27,8 @@ export interface Identity {
   mayDelete: boolean;
   /** The stored images that `htmlSignature` shows. */
   images: Attachment[];
+  /** The signature template of its domain, with the name of the user if the account is shared. */
+  template?: SignatureTemplate & { writer: string };
 }
 
 export interface Attachment {
@@ -77,17 +80,36 @@ export const SIGNATURE_CID = '@signature';
 export const isSignatureImage = ({ cid }: { cid?: string }) =>
   cid?.endsWith(SIGNATURE_CID) ?? false;
 
+interface Templates {
+  list: (SignatureTemplate & { identityIds: string[] })[];
+  writer: string;
+}
+
+/** During an upgrade, the account can be on a node that knows no templates. */
+const getTemplates = (accountId: string) =>
+  jmap<Templates>('SignatureTemplate/get', { accountId }).catch((error: unknown): Templates => {
+    if (error instanceof JmapError && error.type === 'unknownMethod')
+      return { list: [], writer: '' };
+    throw error;
+  });
+
 export async function getIdentities(accountId = ''): Promise<Identity[]> {
-  const [{ list }, stored] = await Promise.all([
+  const [{ list }, stored, templates] = await Promise.all([
     jmap<GetResponse<Identity>>('Identity/get', { accountId }),
     listSignatures(accountId),
+    getTemplates(accountId),
   ]);
   const images = new Map<string, Attachment>();
   for (const { cid, name, type, size, blobId } of stored.flatMap((one) => one.attachments)) {
     if (cid) images.set(cidUrl(cid), { key: cid, cid, name: name ?? '', type, size, blobId });
   }
+  const templateOf = ({ id }: Identity) => {
+    const found = templates.list.find(({ identityIds }) => identityIds.includes(id));
+    return found && { text: found.text, isHtml: found.isHtml, writer: templates.writer };
+  };
   return list.map((identity) => ({
     ...identity,
+    template: templateOf(identity),
     images: [...images].flatMap(([url, image]) =>
       identity.htmlSignature.includes(`"${url}"`) ? image : [],
     ),
@@ -188,15 +210,33 @@ export function localDate(date: Date) {
   return clock(date.getTime() + minutes * 60_000).slice(0, 19) + offset;
 }
 
+const hasOwnSignature = ({ textSignature, htmlSignature }: Identity) =>
+  Boolean(textSignature.trim() || htmlSignature.trim());
+
+/** The template of the identity's domain, unless its own signature replaces that. */
+export const templateInUse = (identity: Identity) =>
+  identity.template && (includesOwn(identity.template) || !hasOwnSignature(identity))
+    ? identity.template
+    : undefined;
+
 /** The signature of an identity, or '' if it has none. */
 export function signature(view: Window, identity: Identity | undefined, isHtml: boolean) {
-  const { textSignature = '', htmlSignature = '', images = [] } = identity ?? {};
-  if (!textSignature.trim() && !htmlSignature.trim()) return '';
+  if (!identity) return '';
+  const { name, email: address, textSignature, htmlSignature, images } = identity;
   const embedded = (name: string) =>
     images.some(({ cid }) => cid === name) ? cidUrl(name) : undefined;
-  const html = htmlSignature ? cleanHtml(view, htmlSignature, embedded) : textToHtml(textSignature);
+  const clean = (html: string) => cleanHtml(view, html, embedded);
+  let html = '';
+  if (hasOwnSignature(identity))
+    html = htmlSignature ? clean(htmlSignature) : textToHtml(textSignature);
+  const template = templateInUse(identity);
+  if (template)
+    html = clean(
+      fillSignature(template, { name, address, writer: template.writer, signature: html }),
+    );
+  if (!html) return '';
   if (isHtml) return `<div class="${SIGNATURE_CLASS}">${html}</div>`;
-  return `-- \n${textSignature || htmlToText(view, html)}`;
+  return `-- \n${(!template && textSignature) || htmlToText(view, html)}`;
 }
 
 /** The changes that another sender brings: its name, Reply-To, Bcc and signature. */
@@ -235,11 +275,17 @@ export function withIdentity(
   };
 }
 
+/** In English, French, Dutch and German. A user may write in another language than that of the pages. */
+const ATTACHMENT_WORDS = [
+  /\b(attach(ed|ing|ments?)|enclosed)/i,
+  /\b(ci-joint|pi[eè]ces? jointes?|je (te |vous )?joins|PJ\b)/i,
+  /\b(bijlage|bijgevoegd|bijgaand)/i,
+  /\b(anhang\b|angehängt|anbei\b|beigefügt)/i,
+];
+
 /** Whether the user's own words, outside quotes and forwarded text, speak of an attachment. */
 export function mentionsAttachment(subject: string, text: string) {
   const own = text.split(/^(?:-- |-{8} .*)$/m)[0].replace(/^>.*$/gm, '');
   const fresh = /^\w{2,3}\s?:/.test(subject) ? '' : subject;
-  return /\b(attach(ed|ing|ments?)|enclosed|ci-joint|pi[eè]ces? jointes?|je (te |vous )?joins|PJ\b)/i.test(
-    `${fresh}\n${own}`,
-  );
+  return ATTACHMENT_WORDS.some((words) => words.test(`${fresh}\n${own}`));
 }

@@ -31,8 +31,8 @@ export const listTemplates = () => list('template', ['subject']);
 export const listSignatures = (account = '') => list('signature', ['attachments'], account);
 
 /** Stores a message with the given properties. Without `$draft`, no composer takes it for its own. */
-export async function addToLibrary(kind: Kind, email: object) {
-  const folder = await ensureMailbox(TEMPLATES, null);
+export async function addToLibrary(kind: Kind, email: object, account = '') {
+  const folder = await ensureMailbox(TEMPLATES, null, account);
   const keywords = { $seen: true, ...(kind === 'signature' && { [SIGNATURE]: true }) };
   const create = { new: { ...email, keywords, mailboxIds: { [folder.id]: true } } };
   checked(await jmap<SetResponse>('Email/set', { create }));

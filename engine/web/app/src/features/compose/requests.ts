@@ -17,7 +17,7 @@ export type ComposeRequest =
       /** The shared account to write from, if the user may. */
       account?: string;
     }
-  | { mode: 'mailto'; url: string }
+  | { mode: 'mailto'; url: string; account?: string }
   | {
       mode: 'reply' | 'reply-all' | 'reply-list' | 'forward' | 'edit-as-new' | 'draft';
       emailId: string;

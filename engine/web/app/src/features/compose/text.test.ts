@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseAddresses, parseMailto } from './addresses';
+import { mentionsAttachment } from './draft';
 import { receivedFor, withoutBcc } from './headers';
 import { momentOf, usualTimes } from './times';
 
@@ -37,4 +38,10 @@ test('a chosen time follows the clocks of the zone across their change', () => {
   const { morning, monday } = usualTimes(Date.parse('2026-03-27T23:30:00Z'), 'Europe/Paris');
   expect([morning, monday]).toEqual(['2026-03-29T08:00', '2026-03-30T08:00']);
   expect(momentOf(morning, 'Europe/Paris')).toEqual(new Date('2026-03-29T06:00:00Z'));
+});
+
+test('an attachment is mentioned in any of four languages', () => {
+  const mentions = ['See attached.', 'Voir ci-joint.', 'Zie de bijlage.', 'Anbei das Angebot.'];
+  for (const text of mentions) expect(mentionsAttachment('', text), text).toBe(true);
+  expect(mentionsAttachment('', 'Der Anbieter sieht keinen Zusammenhang.')).toBe(false);
 });

@@ -1,7 +1,7 @@
 // How the owner of an account gets a password: by invitation, generated, or typed.
 
 import { ApiError, type Schemas } from '@/api';
-import { errorText, useFormat, useT } from '@/i18n';
+import { errorText, LANGUAGE_OPTIONS, useFormat, useT } from '@/i18n';
 import {
   Alert,
   Checkbox,
@@ -16,12 +16,6 @@ import {
 } from '@/ui';
 
 const WAYS = ['invite', 'generate', 'type'] as const;
-
-/** The languages in which the server writes mail. */
-export const LANGUAGES: { value: Schemas['PreferredLanguage']; label: string }[] = [
-  { value: 'en', label: 'English' },
-  { value: 'fr', label: 'Français' },
-];
 
 export const onboardingInitial = {
   access: 'invite' as (typeof WAYS)[number],
@@ -104,7 +98,7 @@ export function OnboardingFields({
         <Select
           {...form.field('language')}
           label={t('language')}
-          options={[{ value: '', label: t('creds-language-default') }, ...LANGUAGES]}
+          options={[{ value: '', label: t('creds-language-default') }, ...LANGUAGE_OPTIONS]}
         />
       )}
     </>

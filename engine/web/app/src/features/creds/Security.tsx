@@ -1,4 +1,5 @@
 import { useAccess, useAccount, useIsOwner } from '@/app';
+import { NoLogin, useLacksLogin } from '@/features/accounts/NoLogin';
 import { BindingCard } from '@/features/oidc/BindingCard';
 import HistoryPanel from '@/features/session/HistoryPanel';
 import SessionsPanel from '@/features/session/SessionsPanel';
@@ -43,6 +44,7 @@ function OwnSignIn({ account }: AccountProps) {
 export default function Security() {
   const [t, account, own] = [useT(), useAccount(), useIsOwner()];
   const { operator, domains, address } = useAccess();
+  if (useLacksLogin()) return <NoLogin title={t('creds-security-title')} />;
   // Operators, administrators and delegates have a screen for their tokens.
   const tokens = { id: 'tokens', label: t('tokens-title'), content: <TokensPanel jmapOnly /> };
   const hasTokens = own && !operator && Boolean(address) && domains.length === 0;

@@ -237,6 +237,13 @@ health-domain-queue-failed = { $count ->
     [one] One message has waited for more than an hour. The message log gives the reason.
    *[other] { $count } messages have waited for more than an hour. The message log gives the reasons.
 }
+health-journals = The archives of all journals take their reports.
+health-journals-failed = Reports wait for the archive of { $names }.
+health-domain-journal = The archive takes the reports of the journal.
+health-domain-journal-failed = { $count ->
+    [one] One report waits for the archive of the journal.
+   *[other] { $count } reports wait for the archive of the journal.
+}
 health-domain-mx = The MX record leads to this server.
 health-domain-mx-step = Direct the domain’s mail to this server
 health-domain-mx-failed = The MX record is missing or wrong, so mail may not arrive.
@@ -262,3 +269,7 @@ health-customer-sign-on = The identity providers of the customers respond.
 health-customer-sign-on-failed = Single sign-on fails for { $names }, because the identity provider does not respond.
 health-ldap = No LDAP sync is failing.
 health-ldap-failed = The last LDAP sync of { $names } has failed, or waits for a confirmation.
+health-legal-holds = All legal holds are in effect.
+health-legal-holds-failed = A legal hold of { $names } is not in effect yet, because the account’s mail is unavailable.
+health-legal-hold-storage = The data that legal holds keep fits into the customers’ plans.
+health-legal-hold-storage-failed = With the data that legal holds keep, the plan’s storage is exceeded for { $names }. Nothing is deleted. Add storage.

@@ -236,6 +236,13 @@ health-domain-queue-failed = { $count ->
     [one] Un message attend depuis plus d’une heure. Le journal des messages en donne la raison.
    *[other] { $count } messages attendent depuis plus d’une heure. Le journal des messages en donne les raisons.
 }
+health-journals = Toutes les archives acceptent leurs rapports de journalisation.
+health-journals-failed = Des rapports attendent l’archive de { $names }.
+health-domain-journal = L’archive accepte les rapports de journalisation.
+health-domain-journal-failed = { $count ->
+    [one] Un rapport de journalisation attend l’archive.
+   *[other] { $count } rapports de journalisation attendent l’archive.
+}
 health-domain-mx = L’enregistrement MX mène à ce serveur.
 health-domain-mx-step = Diriger le courrier vers ce serveur
 health-domain-mx-failed = L’enregistrement MX est absent ou incorrect : le courrier risque de ne pas arriver.
@@ -261,3 +268,7 @@ health-customer-sign-on = Les fournisseurs d’identité des clients répondent.
 health-customer-sign-on-failed = L’authentification unique échoue pour { $names }, car le fournisseur d’identité ne répond pas.
 health-ldap = Aucune synchronisation LDAP n’est en échec.
 health-ldap-failed = La dernière synchronisation LDAP de { $names } a échoué ou attend une confirmation.
+health-legal-holds = Toutes les conservations légales sont en vigueur.
+health-legal-holds-failed = Une conservation légale de { $names } n’est pas encore en vigueur, car le courrier du compte est indisponible.
+health-legal-hold-storage = Les données sous conservation légale tiennent dans les offres des clients.
+health-legal-hold-storage-failed = Avec les données sous conservation légale, le stockage de l’offre est dépassé pour { $names }. Rien n’est supprimé. Ajoutez du stockage.

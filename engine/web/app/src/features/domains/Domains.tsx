@@ -5,7 +5,7 @@ import { Badge, Button, DataTable, Empty, Link, Page, type Column } from '@/ui';
 import { Globe, Plus } from 'lucide-react';
 import { lazy, Suspense, useState, type ComponentProps } from 'react';
 import { changeDomain, deleteDomain, suspendDomain } from './actions';
-import { CountMeter, SizeMeter, usePlanOptions, useWarnings } from './shared';
+import { usePlanOptions, useWarnings } from './shared';
 import './domains.css';
 
 type Domain = Schemas['DomainOverview'];
@@ -33,11 +33,6 @@ export default function Domains() {
       {t('domains-create')}
     </Button>
   );
-  const count = (id: string, usage: (row: Domain) => Schemas['PlanUsage']): Column<Domain> => ({
-    id,
-    header: t(`plans-${id}`),
-    cell: (row) => <CountMeter hideLabel label={t(`plans-${id}`)} usage={usage(row)} />,
-  });
   const columns: Column<Domain>[] = [
     {
       id: 'name',
@@ -50,6 +45,7 @@ export default function Domains() {
         </div>
       ),
     },
+    { id: 'customer', header: t('customers-customer'), cell: (row) => row.customer },
     {
       id: 'plan',
       header: t('plans-plan'),
@@ -63,21 +59,25 @@ export default function Domains() {
         </div>
       ),
     },
-    count('mailboxes', (row) => row.mailboxes),
-    count('aliases', (row) => row.plan_aliases),
-    count('subdomains', (row) => row.subdomains),
+    {
+      id: 'accounts',
+      header: t('accounts-title'),
+      sortable: true,
+      align: 'end',
+      cell: (row) => f.number(row.accounts),
+    },
+    {
+      id: 'aliases',
+      header: t('plans-aliases'),
+      align: 'end',
+      cell: (row) => f.number(row.own_aliases),
+    },
     {
       id: 'used',
       header: t('plans-storage'),
       sortable: true,
-      cell: (row) => (
-        <SizeMeter
-          hideLabel
-          label={t('plans-storage')}
-          used={row.plan_used_bytes}
-          max={row.storage_bytes.allowed}
-        />
-      ),
+      align: 'end',
+      cell: (row) => f.size(row.used_bytes),
     },
     { id: 'state', header: t('state'), cell: (row) => <State domain={row} /> },
   ];

@@ -1,7 +1,7 @@
 // What a domain's users see of the server: its host names, and the language of its mail.
 
 import type { Schemas } from '@/api';
-import { useT } from '@/i18n';
+import { closestLanguage, useT } from '@/i18n';
 import { Card, Form, TextField, useForm } from '@/ui';
 import { changeDomain } from './actions';
 import { LanguageField } from './LanguageField';
@@ -57,7 +57,7 @@ export function HostNames({ domain }: Props) {
 export function MailLanguage({ domain }: Props) {
   const t = useT();
   const form = useForm({
-    initial: { language: (domain.language ?? '') as Schemas['PreferredLanguage'] | '' },
+    initial: { language: closestLanguage(domain.language) ?? '' },
     submit: ({ language }) => changeDomain(domain.name, { language: language || null }),
     success: t('saved'),
   });

@@ -1,6 +1,5 @@
 import type { Schemas } from '@/api';
-import { LANGUAGES } from '@/features/creds/Onboarding';
-import { useT } from '@/i18n';
+import { LANGUAGE_OPTIONS, useT } from '@/i18n';
 import { Select, type FieldProps } from '@/ui';
 
 type Choice = Schemas['PreferredLanguage'] | '';
@@ -13,7 +12,7 @@ export function LanguageField(props: Omit<FieldProps<Choice>, 'label'>) {
       {...props}
       label={t('language')}
       help={t('domains-language-of-mail')}
-      options={[...LANGUAGES, { value: '', label: t('domains-language-default') }]}
+      options={[...LANGUAGE_OPTIONS, { value: '', label: t('domains-language-default') }]}
     />
   );
 }

@@ -1,6 +1,6 @@
 import { api, call, type Schemas } from '@/api';
 import { path } from '@/app';
-import { FEATURES } from '@/features/roles/features';
+import { featureLabel, FEATURES } from '@/features/roles/features';
 import { useFormat, useT } from '@/i18n';
 import {
   Badge,
@@ -74,7 +74,7 @@ export default function Plans() {
       id: 'features',
       header: t('plans-without'),
       cell: ({ disabled_features: all }) =>
-        all.length > 0 ? all.map((name) => t(`permission-${name}`)).join(', ') : t('none'),
+        all.length > 0 ? all.map((name) => t(featureLabel(name))).join(', ') : t('none'),
     },
     {
       id: 'domains',
@@ -139,7 +139,7 @@ function PlanDialog({ plan, onClose }: { plan?: Plan; onClose: () => void }) {
   const feature = (name: Schemas['Feature']) => (
     <Checkbox
       key={name}
-      label={t(`permission-${name}`)}
+      label={t(featureLabel(name))}
       value={!disabled.includes(name)}
       onChange={(on) =>
         form.set(

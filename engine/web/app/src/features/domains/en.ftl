@@ -1,4 +1,4 @@
-domains-help = Each domain with the use of its plan, and what needs attention.
+domains-help = Each domain with its customer, what it holds, and what needs attention.
 domains-overview-help = The use of the plan, and what needs attention in this domain.
 domains-settings-help = The details of the domain, its other names and its sending limits.
 domains-create = New domain

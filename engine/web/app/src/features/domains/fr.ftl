@@ -1,4 +1,4 @@
-domains-help = Chaque domaine, l’utilisation de son offre et ce qui demande votre attention.
+domains-help = Chaque domaine avec son client, ce qu’il contient et ce qui demande votre attention.
 domains-overview-help = L’utilisation de l’offre, et ce qui demande votre attention dans ce domaine.
 domains-settings-help = Les informations du domaine, ses autres noms et ses limites d’envoi.
 domains-create = Nouveau domaine

@@ -1,7 +1,7 @@
 // What can be done with a quarantined message.
 
 import { api, call, type Schemas } from '@/api';
-import { mayInAccount, mayInDomain, useAccess, useParams } from '@/app';
+import { mayInMailbox, mayInDomain, useAccess, useParams } from '@/app';
 import { useT } from '@/i18n';
 import { confirm, toast, type ConfirmOptions } from '@/ui';
 import { Ban, Inbox, Trash2, UserCheck } from 'lucide-react';
@@ -25,7 +25,7 @@ export function useCauses() {
 /** Whether the user may change the allowed and blocked senders of the accounts on this screen. */
 function useMayList() {
   const [access, params, frozen] = [useAccess(), useParams(), useIsFrozen()];
-  const may = params.domain ? mayInDomain : mayInAccount;
+  const may = params.domain ? mayInDomain : mayInMailbox;
   return !frozen && (may('filter')(access, params) || may('accounts')(access, params));
 }
 

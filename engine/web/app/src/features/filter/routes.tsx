@@ -1,4 +1,4 @@
-import { administers, hasAddress, isOperator, mayInAccount, mayInDomain, type Screen } from '@/app';
+import { administers, hasAddress, isOperator, mayInMailbox, mayInDomain, type Screen } from '@/app';
 import { ChartColumn, MailSearch, ShieldAlert, ShieldCheck } from 'lucide-react';
 
 const policy = () => import('./Policy');
@@ -10,7 +10,7 @@ const statistics = () => import('./Statistics');
 const inAccount =
   (right: 'filter' | 'quarantine'): Screen['allow'] =>
   (access, params) =>
-    mayInAccount()(access, params) || mayInAccount(right)(access, params);
+    mayInMailbox()(access, params) || mayInMailbox(right)(access, params);
 
 export default [
   {
@@ -59,7 +59,7 @@ export default [
     path: '/accounts/$account/log',
     title: 'log-account-title',
     load: log,
-    allow: mayInAccount(),
+    allow: mayInMailbox(),
     nav: { icon: MailSearch, group: 'mail', order: 255, show: hasAddress },
   },
   {

@@ -1,7 +1,7 @@
 // The screens of this feature serve an account, a domain or the whole server, as their URL says.
 
 import { api, call, type ListPage, type Schemas } from '@/api';
-import { useAccess, useIsOwner, useParams } from '@/app';
+import { useAccess, useIsOnlyMember, useIsOwner, useParams } from '@/app';
 import { useT } from '@/i18n';
 import './filter.css';
 
@@ -24,8 +24,8 @@ export function useScope(): Scope {
 
 /** Whether this is an owner who is not permitted to change the filter. */
 export function useIsFrozen() {
-  const [access, isOwner] = [useAccess(), useIsOwner()];
-  return isOwner && access.permissions?.change_filter === false;
+  const [access, isOwner, isOnlyMember] = [useAccess(), useIsOwner(), useIsOnlyMember()];
+  return (isOwner || isOnlyMember) && access.permissions?.change_filter === false;
 }
 
 export function readPolicy({ account, domain }: Scope) {

@@ -1,18 +1,19 @@
 // The help for users. `/help?screen=PATH&tab=ID` leads to the section that `sections.ts` names.
 
 import { useBranding, useNavigate, useSearchParams } from '@/app';
-import { useLanguage, useT, type Language } from '@/i18n';
+import { loadSources, useLanguage, useT, type Language } from '@/i18n';
 import { Link, PublicPage } from '@/ui';
 import { useLocation } from '@tanstack/react-router';
 import { use, useEffect } from 'react';
 import './help.css';
 import { sectionOf } from './sections';
-import { parse, pieces, type Chapter, type Section } from './text';
+import { merge, pieces, type Chapter, type Section } from './text';
 
-const SOURCES = { en: () => import('./en.txt?raw'), fr: () => import('./fr.txt?raw') };
 const loaded: Partial<Record<Language, Promise<Chapter[]>>> = {};
 const load = (language: Language) =>
-  (loaded[language] ??= SOURCES[language]().then((source) => parse(source.default)));
+  (loaded[language] ??= loadSources(language, 'help').then(({ english, own }) =>
+    merge([...english, ...own]),
+  ));
 
 function Text({ text, sections }: { text: string; sections: Section[] }) {
   const t = useT();

@@ -1,11 +1,8 @@
 import { FluentResource } from '@fluent/bundle';
 import { expect, test } from 'vitest';
-import englishMessages from '../../locales/en';
-import frenchMessages from '../../locales/fr';
-import english from './en.txt?raw';
-import french from './fr.txt?raw';
+import builtIn from 'virtual:texts';
 import { sectionOf, SECTIONS } from './sections';
-import { parse, pieces, type Piece, type Section } from './text';
+import { merge, parse, pieces, type Piece, type Section } from './text';
 
 // The routes are read as text, because their modules need a browser.
 const routes = import.meta.glob<string>('../*/routes.tsx', {
@@ -13,10 +10,15 @@ const routes = import.meta.glob<string>('../*/routes.tsx', {
   import: 'default',
   eager: true,
 });
-const LANGUAGES = [
-  { name: 'English', source: english, messages: englishMessages },
-  { name: 'French', source: french, messages: frenchMessages },
-];
+const LANGUAGES = await Promise.all(
+  Object.entries(builtIn).map(async ([name, sets]) => {
+    const { own, english } = (await sets.help()).default;
+    return { name, source: own || english, messages: (await sets.all()).default };
+  }),
+);
+const { english } = (await builtIn.en.help()).default;
+/** The chapters that every language has. French has all. */
+const FOR_OWNERS = ['for-owners', 'for-webmail'];
 
 const sectionsOf = (source: string) => parse(source).flatMap(({ sections }) => sections);
 const marked = ({ blocks }: Section, kind: Piece['kind']) =>
@@ -42,8 +44,8 @@ test('a tab without a section of its own has that of its screen', () => {
   expect(sectionOf('constructor', '')).toBeUndefined();
 });
 
-test.each(LANGUAGES)('$name has each section that is named, once', ({ source }) => {
-  const sections = sectionsOf(source);
+test('English has each section that is named, once', () => {
+  const sections = sectionsOf(english);
   const ids = sections.filter(({ blocks }) => blocks.length > 0).map(({ id }) => id);
   const named = [...SECTIONS.values(), ...sections.flatMap((section) => marked(section, 'link'))];
   expect(named.filter((id) => !ids.includes(id))).toEqual([]);
@@ -63,15 +65,29 @@ test.each(LANGUAGES)('each label in $name is a message without values', ({ sourc
   expect(texts.filter((text) => /[{}[\]`#]/.test(text))).toEqual([]);
 });
 
-test('English and French have the same sections, labels and links', () => {
-  const outline = (source: string) =>
-    sectionsOf(source).map((section) => ({
-      id: section.id,
-      blocks: section.blocks.length,
-      labels: marked(section, 'label').sort(),
-      links: marked(section, 'link').sort(),
-    }));
-  expect(outline(french)).toEqual(outline(english));
+test.each(LANGUAGES)('$name has the English sections, labels and links', ({ name, source }) => {
+  const isComplete = name === 'en' || name === 'fr';
+  const expected = parse(english).filter(({ id }) => isComplete || FOR_OWNERS.includes(id));
+  const outline = (chapters: typeof expected) =>
+    chapters
+      .flatMap(({ sections }) => sections)
+      .map((section) => ({
+        id: section.id,
+        blocks: section.blocks.length,
+        labels: marked(section, 'label').sort(),
+        links: marked(section, 'link').sort(),
+      }));
+  expect(outline(parse(source))).toEqual(outline(expected));
+});
+
+test('a section that a translation lacks stays English', () => {
+  const merged = merge([
+    '# a A\n\n## b B\n\nOne.\n\n## c C\n\nTwo.',
+    '',
+    '# a Z\n\n## c Y\n\nTwee.',
+  ]);
+  expect(merged[0].title).toBe('Z');
+  expect(merged[0].sections.map(({ blocks }) => blocks)).toEqual([['One.'], ['Twee.']]);
 });
 
 test('wrapped lines are joined, and a text needs a section', () => {

@@ -1,4 +1,4 @@
-// Reads the text of the help, `en.txt` or `fr.txt`. Empty lines separate its blocks:
+// Reads the text of the help, such as `en.txt`. Empty lines separate its blocks:
 //
 //   # ID Title     begins the chapter of one kind of reader
 //   ## ID Title    begins a section, whose ID is its anchor
@@ -26,7 +26,10 @@ const unwrap = (text: string) => text.replace(/\n */g, ' ').trim();
 /** Throws if a section is outside a chapter, or a text outside a section. */
 export function parse(source: string): Chapter[] {
   const chapters: Chapter[] = [];
-  for (const block of source.trim().split(/\n{2,}/)) {
+  for (const block of source
+    .trim()
+    .split(/\n{2,}/)
+    .filter(Boolean)) {
     const [, level, id, title] = /^(##?) (\S+) (.+)$/.exec(block) ?? [];
     const sections = chapters.at(-1)?.sections;
     const blocks = sections?.at(-1)?.blocks;
@@ -43,6 +46,19 @@ export function parse(source: string): Chapter[] {
     else blocks.push(unwrap(block));
   }
   return chapters;
+}
+
+/** Returns the chapters of the first source. Each title and section comes from the last that has it. */
+export function merge(sources: string[]): Chapter[] {
+  const all = sources.map(parse);
+  const titles = new Map(all.flat().map(({ id, title }) => [id, title]));
+  const written = all.flat().flatMap(({ sections }) => sections);
+  const latest = new Map(written.map((section) => [section.id, section]));
+  return all[0].map(({ id, title, sections }) => ({
+    id,
+    title: titles.get(id) ?? title,
+    sections: sections.map((section) => latest.get(section.id) ?? section),
+  }));
 }
 
 export interface Piece {

@@ -1,5 +1,5 @@
 import { api, call, useGet, type Schemas } from '@/api';
-import { useAccount, useSearchParams } from '@/app';
+import { useAccount, useIsOwner, useSearchParams } from '@/app';
 import { useFormat, useT } from '@/i18n';
 import { Badge, Button, confirm, DataTable, Details, Dialog, Empty, Loaded } from '@/ui';
 import { Muted, Pre, Row, Time, toast, type Column } from '@/ui';
@@ -76,6 +76,7 @@ export function Messages({ at }: { at?: number }) {
   ];
   const mailbox = params[`${prefix}mailbox`] || undefined;
   const restore = (rows: Message[]) => choose({ at_ms: at, messages: rows.map(({ id }) => id) });
+  const mayErase = useIsOwner() && !at;
   const erase = async (rows: Message[]) => {
     const [title, body] = [t('past-erase-title', { count: rows.length }), t('own-irreversible')];
     if (!(await confirm({ title, body, action: t('past-erase'), danger: true }))) return;
@@ -116,7 +117,7 @@ export function Messages({ at }: { at?: number }) {
         }
         bulk={[
           { label: t('past-restore'), icon: ArchiveRestore, all: restore },
-          { label: t('past-erase'), icon: Eraser, danger: true, hidden: Boolean(at), all: erase },
+          { label: t('past-erase'), icon: Eraser, danger: true, hidden: !mayErase, all: erase },
         ]}
         rowActions={(row) => [
           { label: t('own-preview'), icon: Eye, onAction: () => show(row) },
@@ -131,7 +132,7 @@ export function Messages({ at }: { at?: number }) {
             label: t('past-erase'),
             icon: Eraser,
             danger: true,
-            hidden: Boolean(at),
+            hidden: !mayErase,
             onAction: () => erase([row]),
           },
         ]}

@@ -1,5 +1,5 @@
 import { api, batch, call, useGet, type Schemas } from '@/api';
-import { useAccess, useAccount, useSearchParams } from '@/app';
+import { useAccess, useAccount, useIsOwner, useSearchParams } from '@/app';
 import { useFormat, useT } from '@/i18n';
 import { Alert, Button, Card, confirm, DateField, Form, Loaded, Page, Tabs } from '@/ui';
 import { toast, useForm } from '@/ui';
@@ -13,10 +13,11 @@ type History = Schemas['MailHistory'];
 const HOUR_MS = 3600 * 1000;
 
 export default function Restore() {
-  const [t, account] = [useT(), useAccount()];
+  const [t, account, isOwner] = [useT(), useAccount(), useIsOwner()];
+  const documents = { id: 'documents', label: t('past-documents'), content: <Documents /> };
   const query = useGet('/accounts/{account}/mail-history', { params: { path: { account } } });
   return (
-    <Page title={t('past-title')} help={t('past-help')}>
+    <Page title={t('past-title')} help={t(isOwner ? 'past-help' : 'past-help-team')}>
       <Loaded query={query}>
         {(history) =>
           history.retention_ms === 0 ? (
@@ -28,10 +29,10 @@ export default function Restore() {
                 tabs={[
                   { id: 'deleted', label: t('past-deleted'), content: <Deleted {...history} /> },
                   { id: 'moment', label: t('past-moment'), content: <Moment {...history} /> },
-                  { id: 'documents', label: t('past-documents'), content: <Documents /> },
+                  ...(isOwner ? [documents] : []),
                 ]}
               />
-              <Erase {...history} />
+              {isOwner && <Erase {...history} />}
             </>
           )
         }

@@ -1,4 +1,5 @@
 past-help = Bring back deleted mail, contacts and events, or look at your mailbox as it was at an earlier time. Only you can see this.
+past-help-team = Bring back deleted mail, or look at the mailbox as it was at an earlier time. All members of the team can see this.
 past-off = This server does not keep deleted mail.
 past-deleted = Deleted mail
 past-deleted-none = No deleted mail

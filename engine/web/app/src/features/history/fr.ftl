@@ -1,4 +1,5 @@
 past-help = Récupérez du courrier, des contacts et des événements supprimés, ou consultez votre boîte telle qu’elle était à un moment passé. Personne d’autre n’y a accès.
+past-help-team = Récupérez du courrier supprimé, ou consultez la boîte telle qu’elle était plus tôt. Tous les membres de l’équipe peuvent le voir.
 past-off = Ce serveur ne conserve pas le courrier supprimé.
 past-deleted = Courrier supprimé
 past-deleted-none = Aucun courrier supprimé

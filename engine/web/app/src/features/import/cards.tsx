@@ -18,21 +18,29 @@ async function confirmDownload(event: MouseEvent) {
   if (await ensureRecentSignIn()) (link.cloneNode() as HTMLAnchorElement).click();
 }
 
+/** A download of an archive in each format. */
+export function ExportLinks({ url }: { url: (format: (typeof FORMATS)[number]) => string }) {
+  const t = useT();
+  return (
+    <div role="presentation" onClick={(event) => void confirmDownload(event)}>
+      <Row>
+        {FORMATS.map((format) => (
+          <Button key={format} icon={Download} href={url(format)} download>
+            {t(`mail-export-${format}`)}
+          </Button>
+        ))}
+      </Row>
+    </div>
+  );
+}
+
 export function ExportCard() {
   const [t, account] = [useT(), useAccount()];
   const url = (format: (typeof FORMATS)[number]) =>
     urlOf('/accounts/{account}/messages/export', { path: { account }, query: { format } });
   return (
     <Card title={t('mail-export')} description={t('mail-export-help')}>
-      <div role="presentation" onClick={(event) => void confirmDownload(event)}>
-        <Row>
-          {FORMATS.map((format) => (
-            <Button key={format} icon={Download} href={url(format)} download>
-              {t(`mail-export-${format}`)}
-            </Button>
-          ))}
-        </Row>
-      </div>
+      <ExportLinks url={url} />
     </Card>
   );
 }

@@ -3,15 +3,18 @@
 import { useNavigate } from '@/app';
 import { ComposeHost, useMailSettingsQuery } from '@/features/compose';
 import { translate } from '@/i18n';
-import { mailboxByRole, onChange, ref, request, type Email, type GetResponse } from '@/jmap';
+import { mailboxByRole, onChange, ref, request, sharedAccounts } from '@/jmap';
+import type { Email, GetResponse } from '@/jmap';
 import { useEffect } from 'react';
+import { addressOf } from './folders';
 import { pushState, syncPush } from './push';
+import { actsAsOwner } from './rights';
 
 /** The most notifications for one change. */
 const NEWEST = 5;
 
-async function newest() {
-  const { id } = await mailboxByRole('inbox');
+async function newest(account: string) {
+  const { id } = await mailboxByRole('inbox', account);
   const properties = ['from', 'subject', 'keywords', 'receivedAt'];
   const results = await request([
     ['Email/query', { filter: { inMailbox: id }, limit: NEWEST }],
@@ -45,18 +48,20 @@ function useNotifications(isOn: boolean) {
   const navigate = useNavigate();
   useEffect(() => {
     if (!isOn || !('Notification' in window)) return;
-    let before: Email[] | undefined;
-    const check = async () => {
-      const emails = await newest();
-      const old = before;
-      before = emails;
+    const before = new Map<string, Email[]>();
+    const check = async (account: string) => {
+      if (!actsAsOwner(account)) return;
+      const emails = await newest(account);
+      const old = before.get(account);
+      before.set(account, emails);
       if (!old || Notification.permission !== 'granted' || document.hasFocus()) return;
       const isNew = ({ id, receivedAt }: Email) =>
         old.every((one) => one.id !== id && one.receivedAt <= receivedAt);
       for (const { id, from, subject } of emails.filter(
         (one) => isNew(one) && !one.keywords.$seen,
       )) {
-        const title = from?.[0]?.name || from?.[0]?.email || translate('wm-no-sender');
+        const sender = from?.[0]?.name || from?.[0]?.email || translate('wm-no-sender');
+        const title = account ? `${sender} → ${addressOf(account).split('@')[0]}` : sender;
         // The tag keeps several tabs from each showing one.
         new Notification(title, { body: subject ?? '', tag: id }).onclick = () => {
           window.focus();
@@ -64,9 +69,9 @@ function useNotifications(isOn: boolean) {
         };
       }
     };
-    const quietly = () => void check().catch(() => undefined);
-    quietly();
-    return onChange(['EmailDelivery'], quietly);
+    const quietly = (account: string) => void check(account).catch(() => undefined);
+    ['', ...(sharedAccounts.get()?.keys() ?? [])].forEach(quietly);
+    return onChange(['EmailDelivery'], quietly, { shared: true });
   }, [isOn]);
 }
 

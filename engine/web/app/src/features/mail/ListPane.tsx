@@ -3,7 +3,7 @@
 import { ApiError, painted } from '@/api';
 import { compose, Scheduled } from '@/features/compose';
 import { useFormat, useT } from '@/i18n';
-import { maySendFrom } from '@/jmap';
+import { accountOf, maySendFrom } from '@/jmap';
 import { Alert, Button, Empty, IconButton, LoadError, Menu, MenuItem, MenuSection } from '@/ui';
 import { Skeleton } from '@/ui';
 import { useVirtualizer } from '@tanstack/react-virtual';
@@ -18,6 +18,7 @@ import { FilterMenu, FilterNotice } from './FilterMenu';
 import { emptyFolder } from './folderActions';
 import { addressOf, iconOf, nameOf } from './folders';
 import { SORTS, type List } from './list';
+import { RetentionNote } from './RetentionNote';
 import { mayIn } from './rights';
 import { Row } from './Row';
 import { requestOf, RowMenu, type RowMenuRequest } from './RowMenu';
@@ -283,8 +284,10 @@ function Bar({ isWide, onFolders }: Props) {
 
 /** Points out mail that is back from a snooze, because the list has it under its old date. */
 function Returned() {
-  const [t, { folder, go }, at] = [useT(), useView(), generation.use()];
-  const awake = [...snoozes.use().values()].filter(({ isAwake }) => isAwake).map(({ id }) => id);
+  const [t, { account, folder, go }, at] = [useT(), useView(), generation.use()];
+  const awake = [...snoozes.use().values()]
+    .filter(({ id, isAwake }) => isAwake && accountOf(id) === account)
+    .map(({ id }) => id);
   useEffect(() => void loadEmails(awake, false).catch(() => undefined), [awake.join(), at]);
   const emails = awake.flatMap((id) => emailOf(id) ?? []);
   const waiting = emails.filter(
@@ -373,7 +376,7 @@ export function ListPane({ isWide, onFolders }: Props) {
         </Alert>
       )}
       {list.isFiltered && <FilterNotice />}
-      {folder?.role === 'inbox' && !account && <Returned />}
+      {folder?.role === 'inbox' && <Returned />}
       {(folder?.role === 'sent' || folder?.role === 'trash') && maySendFrom(account) && (
         <Scheduled key={account} account={account} />
       )}
@@ -385,6 +388,8 @@ export function ListPane({ isWide, onFolders }: Props) {
       {list.count > 0 && (
         <RowsWithMenu key={JSON.stringify([list.query, isWide])} isWide={isWide} />
       )}
+      {/* Below the rows, which then do not move when it arrives. */}
+      {folder && list.isLoaded && <RetentionNote />}
     </>
   );
 }

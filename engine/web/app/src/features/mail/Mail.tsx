@@ -202,12 +202,12 @@ function Drawer({ isPhone, onClose }: { isPhone: boolean; onClose: () => void })
 function useUpdates() {
   const [{ compose: url }, go] = useSearchParams();
   useEffect(() => {
-    const readSnoozes = () => void reloadSnoozes().catch(() => undefined);
+    const readSnoozes = (account: string) => void reloadSnoozes(account).catch(() => undefined);
     const stops = [
       onChange(['Email', 'Thread'], invalidate, { shared: true }),
-      onChange(['Snooze'], readSnoozes),
+      onChange(['Snooze'], readSnoozes, { shared: true }),
     ];
-    readSnoozes();
+    ['', ...(sharedAccounts.get()?.keys() ?? [])].forEach(readSnoozes);
     // Changes go unnoticed while another screen is shown.
     return () => [...stops, closeDialog, invalidate].forEach((stop) => stop());
   }, []);

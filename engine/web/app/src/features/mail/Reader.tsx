@@ -18,6 +18,7 @@ import { ActionBar } from './ActionBar';
 import { prefetchBody } from './body';
 import { emailOf, generation, hasWholeThread, loadEmails, membersOf, pinned } from './cache';
 import { version, type Summary } from './cache';
+import { Writers } from './Colleagues';
 import { openedMembers, shownMembers, UNREAD_OPEN_MAX } from './conversation';
 import { Labels } from './Labels';
 import { Owner } from './ListPane';
@@ -127,6 +128,7 @@ function Conversation({ email }: { email: Summary }) {
           <IconButton icon={ChevronsUpDown} label={t('wm-open-all')} onPress={openAll} />
         )}
       </div>
+      {view.account && <Writers email={email} />}
       {shown.length < members.length && (
         <Button small onPress={() => setShowsAll(true)}>
           {t('wm-earlier', { count: members.length - shown.length })}

@@ -1,6 +1,6 @@
 // The user's folders and labels, the folders that others share, and the quota.
 
-import { path, useAccess } from '@/app';
+import { path, useAccess, useNavigate } from '@/app';
 import { compose, saveMailSettingsSoon, type SavedSearch } from '@/features/compose';
 import type { Subject } from '@/features/sharing/rights';
 import { useFormat, useT, type Translate } from '@/i18n';
@@ -9,14 +9,23 @@ import type { GetResponse, Mailbox } from '@/jmap';
 import { ActionMenu, Button, IconButton, Link, Meter, type MenuAction } from '@/ui';
 import { useQuery } from '@tanstack/react-query';
 import { ChevronDown, ChevronRight, Eraser, Eye, EyeOff, Flag, FolderPlus } from 'lucide-react';
-import { Keyboard, MailOpen, Pencil, Search, SquarePen, Trash2, Users } from 'lucide-react';
+import {
+  Keyboard,
+  MailOpen,
+  Pencil,
+  Search,
+  Settings,
+  SquarePen,
+  Trash2,
+  Users,
+} from 'lucide-react';
 import { useEffect, useRef, useState, type DragEvent, type ReactNode } from 'react';
 import { copyTo, moveTo, start } from './actions';
 import { deleteFolder, emptyFolder, markAllRead, setFolders } from './folderActions';
 import { addressOf, iconOf, nameOf, placeOf, purposeOf, storedPath } from './folders';
 import { treeOf, type Branch } from './folders';
 import { Dot } from './Labels';
-import { may, mayCreateTopLevel, mayIn, takesMail } from './rights';
+import { actsAsOwner, may, mayCreateTopLevel, mayIn, takesMail } from './rights';
 import { DRAG_TYPE, dragged } from './Row';
 import { removeSearch } from './savedSearches';
 import { formatTerm } from './search';
@@ -227,6 +236,13 @@ function SharedAccount(props: { account: string; name: string; folders: Mailbox[
     hidden: !mayCreateTopLevel(account),
     onAction: () => dialog.set({ kind: 'folder', account }),
   };
+  const navigate = useNavigate();
+  const settings = {
+    label: t('wm-team-settings'),
+    icon: Settings,
+    hidden: !actsAsOwner(account),
+    onAction: () => navigate(`/webmail/settings?team=${account}`),
+  };
   return (
     <div className="wm-shared" role="group" aria-label={name}>
       <div className="wm-folder">
@@ -241,7 +257,7 @@ function SharedAccount(props: { account: string; name: string; folders: Mailbox[
           <bdi>{name}</bdi>
           {!isOpen && <Count count={unread} isUnread />}
         </button>
-        <ActionMenu label={t('actions-for', { name })} items={[create]} />
+        <ActionMenu label={t('actions-for', { name })} items={[create, settings]} />
       </div>
       {isOpen && <Tree branches={treeOf(folders)} />}
     </div>

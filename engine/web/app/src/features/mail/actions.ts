@@ -9,7 +9,7 @@ import { byAccount, partsOf, viewIn } from './accounts';
 import { emailOf, keywordPath, type Meta, type Patch } from './cache';
 import { change, moved, type Edit } from './change';
 import { nameOf, SNOOZED } from './folders';
-import { mayFileIn } from './rights';
+import { actsAsOwner, mayFileIn } from './rights';
 import { setSnoozes } from './snoozes';
 import { openNow, type Target, type View } from './view';
 
@@ -155,11 +155,15 @@ async function removeInAccount(view: View, target: Target) {
   });
 }
 
+const ownedParts = async (target: Target) =>
+  [...(await partsOf(target))].filter(([account]) => actsAsOwner(account));
+
 /** The server's filter learns from the move and from the keywords (RFC 9051 §2.3.2). */
 export async function report(view: View, target: Target, isSpam: boolean) {
   const marks: Patch = { 'keywords/$junk': isSpam || null, 'keywords/$notjunk': !isSpam || null };
-  const own = (await partsOf(target)).get('');
-  if (own) await moveTo(view, own, await mailboxByRole(isSpam ? 'junk' : 'inbox'), marks);
+  for (const [account, part] of await ownedParts(target)) {
+    await moveTo(view, part, await mailboxByRole(isSpam ? 'junk' : 'inbox', account), marks);
+  }
 }
 
 export async function forgetReport(target: Target) {
@@ -177,11 +181,12 @@ export function markRead(view: View, target: Target, isRead: boolean) {
 }
 
 export async function snooze(view: View, target: Target, until: Date) {
-  const [folder, all] = await Promise.all([ensureMailbox(SNOOZED, null), target.ids()]);
-  const ids = byAccount(all).get('') ?? [];
-  // The times are stored first, so that no email waits without one.
-  await setSnoozes(ids, folder.id, until);
-  await file(view, target, ids, folder);
+  for (const [account, part] of await ownedParts(target)) {
+    const [folder, ids] = await Promise.all([ensureMailbox(SNOOZED, null, account), part.ids()]);
+    // The times are stored first, so that no email waits without one.
+    await setSnoozes(ids, folder.id, until);
+    await file(view, part, ids, folder);
+  }
 }
 
 /** For an action whose caller does not wait: its error becomes a toast. */

@@ -9,14 +9,14 @@ import { MailOpen, Paperclip, ShieldAlert, ShieldCheck, Tag, Trash2 } from 'luci
 import { accountsOf, viewIn, viewOf } from './accounts';
 import { archive, forgetReport, mark, markRead, moveToRole, remove, report } from './actions';
 import { purposeOf } from './folders';
-import { may, mayFileIn } from './rights';
+import { actsAsOwner, may, mayFileIn } from './rights';
 import { dialog, type Target, type View } from './view';
 
 type Command = MenuAction & Required<Pick<MenuAction, 'icon'>>;
 
 export function commandsFor(shown: View, target: Target) {
   const [view, accounts] = [viewOf(shown, target), accountsOf(shown, target)];
-  const [{ known }, isShared] = [target, accounts.some(Boolean)];
+  const [{ known }, isGuest] = [target, !accounts.every(actsAsOwner)];
   const lacks = (role: MailboxRole) => accounts.some((one) => !mayFileIn(viewIn(view, one), role));
   const [stays, keepsSeen, keepsKeywords] = (
     ['mayRemoveItems', 'maySetSeen', 'maySetKeywords'] as const
@@ -50,15 +50,15 @@ export function commandsFor(shown: View, target: Target) {
       () => remove(view, target),
       stays,
     ),
-    // Only the owner trains the filter, and snoozes.
+    // A guest neither trains the filter nor snoozes.
     spam: isJunk
-      ? command(translate('wm-not-spam'), ShieldCheck, () => report(view, target, false), isShared)
-      : command(translate('wm-spam'), ShieldAlert, () => report(view, target, true), isShared),
+      ? command(translate('wm-not-spam'), ShieldCheck, () => report(view, target, false), isGuest)
+      : command(translate('wm-spam'), ShieldAlert, () => report(view, target, true), isGuest),
     read: isUnread
       ? command(translate('wm-mark-read'), MailOpen, () => markRead(view, target, true), keepsSeen)
       : command(translate('wm-mark-unread'), Mail, () => markRead(view, target, false), keepsSeen),
     move: command(translate('wm-move'), FolderInput, ask('move'), stays),
-    snooze: command(translate('wm-snooze'), AlarmClock, ask('snooze'), isJunk || isShared),
+    snooze: command(translate('wm-snooze'), AlarmClock, ask('snooze'), isJunk || isGuest),
     flag: command(
       translate(isFlagged ? 'wm-unflag' : 'wm-flag'),
       Flag,
@@ -72,7 +72,7 @@ export function commandsFor(shown: View, target: Target) {
       translate('wm-forget'),
       Eraser,
       () => forgetReport(target),
-      isShared || (!has('$junk') && !has('$notjunk')),
+      isGuest || (!has('$junk') && !has('$notjunk')),
     ),
   };
 }

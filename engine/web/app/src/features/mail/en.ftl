@@ -24,6 +24,11 @@ wm-show-others = Hidden folders ({ $count })
 wm-hide-others = Subscribed folders only
 wm-share = Share
 wm-share-all = Share the whole mailbox
+wm-retention =
+    { $count ->
+        [one] Messages are deleted { $count } day after they arrive in this folder.
+       *[other] Messages are deleted { $count } days after they arrive in this folder.
+    }
 wm-shared-by = Shared by { $address }
 wm-shared-read-only = Shared by { $address }, for reading only
 wm-not-shared = That mailbox is not shared with you, or no longer is.
@@ -68,6 +73,14 @@ wm-answered = Answered
 wm-forwarded = Forwarded
 wm-draft = Draft
 wm-draft-by = Draft by { $name }
+wm-sent-by = Sent by { $name }
+wm-answer-sent-by = Answer sent by { $name }
+wm-writing = { $count ->
+    [one] { $name } is writing an answer
+   *[other] { $name } are writing answers
+}
+wm-somebody = Somebody
+wm-team-settings = Team settings
 wm-filter = Filter the list
 wm-filter-empty = No message passes this filter
 wm-show-all = All messages

@@ -24,6 +24,11 @@ wm-show-others = Dossiers masqués ({ $count })
 wm-hide-others = Dossiers abonnés seulement
 wm-share = Partager
 wm-share-all = Partager toute la boîte
+wm-retention =
+    { $count ->
+        [one] Les messages sont supprimés { $count } jour après leur arrivée dans ce dossier.
+       *[other] Les messages sont supprimés { $count } jours après leur arrivée dans ce dossier.
+    }
 wm-shared-by = Partagé par { $address }
 wm-shared-read-only = Partagé par { $address }, en lecture seule
 wm-not-shared = Cette boîte n’est pas, ou plus, partagée avec vous.
@@ -68,6 +73,14 @@ wm-answered = Répondu
 wm-forwarded = Transféré
 wm-draft = Brouillon
 wm-draft-by = Brouillon de { $name }
+wm-sent-by = Envoyé par { $name }
+wm-answer-sent-by = Réponse envoyée par { $name }
+wm-writing = { $count ->
+    [one] { $name } rédige une réponse
+   *[other] { $name } rédigent des réponses
+}
+wm-somebody = Quelqu’un
+wm-team-settings = Réglages de l’équipe
 wm-filter = Filtrer la liste
 wm-filter-empty = Aucun message ne passe ce filtre
 wm-show-all = Tous les messages

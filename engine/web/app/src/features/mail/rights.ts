@@ -2,10 +2,17 @@
 
 import { accountOf, mailboxes, sharedAccounts, type Mailbox, type MailboxRole } from '@/jmap';
 import type { Meta } from './cache';
-import { purposeOf } from './folders';
+import { addressOf, purposeOf } from './folders';
 import type { View } from './view';
 
 type Right = keyof Mailbox['myRights'];
+
+/** Whether the user acts as the owner of an account: it is their own, or their team's. */
+export const actsAsOwner = (account: string) =>
+  !account || Boolean(sharedAccounts.get()?.get(account)?.isTeam);
+
+/** The name by which the API knows such an account. `own` is the user's. */
+export const apiNameOf = (account: string, own: string) => (account ? addressOf(account) : own);
 
 export const mayIn = (folder: Mailbox, right: Right) =>
   !accountOf(folder.id) || folder.myRights[right];

@@ -1,8 +1,9 @@
 // Snoozed mail. The server keeps the times, and returns the mail to the inbox.
 
-import { checked, jmap, type GetResponse, type SetResponse } from '@/jmap';
+import { accountOf, checked, jmap, type GetResponse, type SetResponse } from '@/jmap';
 import { createStore } from '@/store';
 import { batches } from './cache';
+import { actsAsOwner } from './rights';
 
 export interface Snooze {
   /** That of the email. */
@@ -18,9 +19,11 @@ const SNOOZES_PER_CALL = 50;
 
 export const snoozes = createStore(new Map<string, Snooze>());
 
-export async function reloadSnoozes() {
-  const { list } = await jmap<GetResponse<Snooze>>('Snooze/get');
-  snoozes.set(new Map(list.map((one) => [one.id, one])));
+export async function reloadSnoozes(accountId: string) {
+  if (!actsAsOwner(accountId)) return;
+  const { list } = await jmap<GetResponse<Snooze>>('Snooze/get', { accountId });
+  const others = [...snoozes.get().values()].filter(({ id }) => accountOf(id) !== accountId);
+  snoozes.set(new Map([...others, ...list].map((one) => [one.id, one])));
 }
 
 export async function setSnoozes(ids: string[], mailboxId: string, time: Date) {

@@ -1,5 +1,6 @@
 import { useGet, type Schemas } from '@/api';
 import { path, useAccount } from '@/app';
+import { NoLogin, useLacksLogin } from '@/features/accounts/NoLogin';
 import { useFormat, useT } from '@/i18n';
 import { Alert, Button, Card, Copyable, Details, Grid, Loaded, Page, Row, Table } from '@/ui';
 import { Download, Printer } from 'lucide-react';
@@ -15,6 +16,7 @@ const STEPS = [1, 2, 3];
 export default function Devices() {
   const t = useT();
   const settings = useGet('/accounts/{account}/client-settings', { params: useParamsOfAccount() });
+  if (useLacksLogin()) return <NoLogin title={t('own-devices')} />;
   return (
     <Page
       title={t('own-devices')}

@@ -1,7 +1,7 @@
 import { api, batch, call, useGet, type Schemas } from '@/api';
 import { applyPreferences, useAccount, useIsOwner } from '@/app';
 import LinkedAccountsPanel from '@/features/session/LinkedAccountsPanel';
-import { useT } from '@/i18n';
+import { closestLanguage, LANGUAGE_OPTIONS, useT } from '@/i18n';
 import { Card, Form, Grid, Loaded, Page, RadioGroup, Select, TextField, useForm } from '@/ui';
 import { useDetails, useParamsOfAccount } from './shared';
 
@@ -30,7 +30,7 @@ function Fields(props: { name: string; isSynced: boolean; stored: Schemas['Prefe
   const form = useForm({
     initial: {
       real_name: name,
-      language: (stored.language ?? '') as 'en' | 'fr' | '',
+      language: closestLanguage(stored.language) ?? '',
       time_zone: stored.time_zone ?? '',
       theme: stored.theme,
     },
@@ -60,11 +60,7 @@ function Fields(props: { name: string; isSynced: boolean; stored: Schemas['Prefe
           {...form.field('language')}
           label={t('language')}
           help={t('own-language-help')}
-          options={[
-            automatic,
-            { value: 'en', label: 'English' },
-            { value: 'fr', label: 'Français' },
-          ]}
+          options={[automatic, ...LANGUAGE_OPTIONS]}
         />
         <Select
           {...form.field('time_zone')}

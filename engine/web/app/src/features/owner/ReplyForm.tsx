@@ -25,7 +25,7 @@ import {
 import { Eye } from 'lucide-react';
 import { useState } from 'react';
 import { dayOf, endOf, lastDayOf, startOf } from './days';
-import { useParamsOfAccount, VACATION } from './shared';
+import { useMay, useParamsOfAccount, VACATION } from './shared';
 
 export type Reply = Schemas['AutoReply'];
 
@@ -187,7 +187,7 @@ export function ReplyForm(props: {
 }
 
 function MoreFields({ form }: { form: FormState<Values> }) {
-  const t = useT();
+  const [t, may] = [useT(), useMay()];
   const files = useGet('/accounts/{account}/files', { params: useParamsOfAccount() });
   const names = new Set([
     ...(files.data?.items.map(({ name }) => name) ?? []),
@@ -208,18 +208,20 @@ function MoreFields({ form }: { form: FormState<Values> }) {
         label={t('own-reply-words')}
         help={t('own-reply-words-help')}
       />
-      <Grid columns={2}>
-        <AddressField
-          {...form.field('reply_to')}
-          label={t('own-reply-to')}
-          help={t('own-reply-to-help')}
-        />
-        <AddressField
-          {...form.field('forward_to')}
-          label={t('own-reply-forward')}
-          help={t('own-reply-forward-help')}
-        />
-      </Grid>
+      {may.passMailOn && (
+        <Grid columns={2}>
+          <AddressField
+            {...form.field('reply_to')}
+            label={t('own-reply-to')}
+            help={t('own-reply-to-help')}
+          />
+          <AddressField
+            {...form.field('forward_to')}
+            label={t('own-reply-forward')}
+            help={t('own-reply-forward-help')}
+          />
+        </Grid>
+      )}
       <Fieldset legend={t('own-reply-limits')} help={t('own-reply-limits-help')}>
         <Grid columns={3}>
           <NumberField

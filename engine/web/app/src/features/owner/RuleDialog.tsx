@@ -217,11 +217,13 @@ export function RuleDialog(props: {
               label={t('own-action-labels')}
               help={t('own-action-labels-help')}
             />
-            <ListField
-              {...form.field('forward_to')}
-              label={t('own-action-forward')}
-              help={!may.forwardOutside && t('own-forward-inside-only')}
-            />
+            {may.passMailOn && (
+              <ListField
+                {...form.field('forward_to')}
+                label={t('own-action-forward')}
+                help={!may.forwardOutside && t('own-forward-inside-only')}
+              />
+            )}
           </Grid>
           <Checkbox
             {...form.field('stop')}

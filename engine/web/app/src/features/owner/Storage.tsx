@@ -1,5 +1,5 @@
 import { useGet } from '@/api';
-import { useAccount } from '@/app';
+import { useAccount, useIsOnlyMember } from '@/app';
 import { ExportCard } from '@/features/import/cards';
 import { DavImportCard } from '@/features/import/DavImport';
 import { FileImportCard } from '@/features/import/FileImport';
@@ -29,6 +29,7 @@ import {
 } from './shared';
 
 export default function Storage() {
+  const isOnlyMember = useIsOnlyMember();
   const [t, f, params] = [useT(), useFormat(), useParamsOfAccount()];
   const mailboxes = useGet('/accounts/{account}/mailboxes', { params });
   const largest = useGet('/accounts/{account}/storage/largest', { params });
@@ -95,9 +96,13 @@ export default function Storage() {
           )}
         </Loaded>
       </Card>
-      <FileImportCard />
-      <DavImportCard />
-      <ExportCard />
+      {!isOnlyMember && (
+        <>
+          <FileImportCard />
+          <DavImportCard />
+          <ExportCard />
+        </>
+      )}
     </Page>
   );
 }

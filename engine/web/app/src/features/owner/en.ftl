@@ -424,3 +424,4 @@ own-now-away = Away
 own-now-away-until = Away until { $date }
 own-now-reply-from = Replies begin on { $date }
 own-now-service-off = The service is off.
+error-member-destination = Only an administrator can save rules or auto-replies that send the team’s mail or its replies to another address.

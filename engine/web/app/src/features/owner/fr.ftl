@@ -424,3 +424,4 @@ own-now-away = Absence en cours
 own-now-away-until = Absence jusqu’au { $date }
 own-now-reply-from = Les réponses commencent le { $date }
 own-now-service-off = Le service est désactivé.
+error-member-destination = Seul un administrateur peut enregistrer des règles ou des réponses automatiques qui envoient le courrier de l’équipe ou ses réponses à une autre adresse.

@@ -1,4 +1,4 @@
-import { hasAddress, mayInAccount, type Screen } from '@/app';
+import { hasAddress, mayInAccount, mayInMailbox, type Screen } from '@/app';
 import {
   AtSign,
   Forward,
@@ -32,14 +32,14 @@ export default [
     path: '/accounts/$account/auto-replies',
     title: 'own-replies',
     load: () => import('./AutoReplies'),
-    allow,
+    allow: mayInMailbox(),
     nav: { icon: Reply, group: 'mail', order: 220, entry: 'nav-rules', show },
   },
   {
     path: '/accounts/$account/rules',
     title: 'own-rules',
     load: () => import('./Rules'),
-    allow,
+    allow: mayInMailbox(),
     nav: { icon: ListFilter, group: 'mail', order: 230, entry: 'nav-rules', show },
   },
   {
@@ -53,7 +53,7 @@ export default [
     path: '/accounts/$account/storage',
     title: 'own-storage',
     load: () => import('./Storage'),
-    allow,
+    allow: mayInMailbox(),
     nav: { icon: HardDrive, group: 'settings', order: 280, entry: 'nav-storage', show },
   },
   {

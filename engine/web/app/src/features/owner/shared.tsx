@@ -1,7 +1,7 @@
 // What several of the owner's screens need.
 
 import { api, batch, call, useGet, type Schemas } from '@/api';
-import { path, useAccess, useAccount, useIsOwner } from '@/app';
+import { path, useAccess, useAccount, useIsOnlyMember, useIsOwner } from '@/app';
 import { translate, useFormat, useT } from '@/i18n';
 import { Alert, Button, Link, Meter, Muted, Table, Time } from '@/ui';
 
@@ -16,14 +16,15 @@ export const useParamsOfAccount = () => ({ path: { account: useAccount() } });
 
 export const useDetails = () => useGet('/accounts/{account}', { params: useParamsOfAccount() });
 
-/** What the viewer may do. Permissions restrict only the owner. */
+/** What the viewer may do. Permissions restrict only the owner, and the members of a team. */
 export function useMay() {
-  const [access, isOwner] = [useAccess(), useIsOwner()];
-  const own = isOwner && !access.operator ? access.permissions : undefined;
+  const [access, isOwner, isOnlyMember] = [useAccess(), useIsOwner(), useIsOnlyMember()];
+  const own = (isOwner || isOnlyMember) && !access.operator ? access.permissions : undefined;
   return {
     switchServices: own?.switch_services ?? true,
     changeFilter: own?.change_filter ?? true,
     forwardOutside: own?.forward_outside ?? true,
+    passMailOn: !isOnlyMember,
     aliases: own?.aliases ?? Infinity,
   };
 }

@@ -14,6 +14,7 @@ const GROUPS = [
   'filter',
   'delegate',
   'administrator',
+  'legal-hold',
 ];
 const OPERATOR_GROUPS = [
   'customer',
@@ -27,7 +28,7 @@ const OPERATOR_GROUPS = [
 ];
 
 /** The beginning of the day that follows a date by `days`, in milliseconds. */
-function dayStart(date: string | undefined, days = 0) {
+export function dayStart(date: string | undefined, days = 0) {
   const day = new Date(`${date}T00:00`);
   return Number.isNaN(day.getTime()) ? undefined : Math.max(0, day.setDate(day.getDate() + days));
 }

@@ -30,6 +30,8 @@ const RIGHTS: Schemas['Right'][] = [
   'quarantine',
   'log',
   'tickets',
+  'legal-hold',
+  'journal',
 ];
 const ONE = '/domains/{domain}/delegates/{account}';
 

@@ -14,6 +14,7 @@ const CODED: Record<string, string> = {
   area: 'audit-area-',
   rights: 'right-',
   role: 'audit-role-',
+  kind: 'audit-kind-',
   roles: 'audit-role-',
   mode: 'filter-mode-',
   theme: 'theme-',

@@ -1,4 +1,4 @@
-// The features that a plan can leave out. Each is also a permission, with the message `permission-NAME`.
+// The features that a plan can leave out. Some are also permissions of accounts.
 
 import type { Schemas } from '@/api';
 
@@ -13,4 +13,17 @@ export const PROTOCOLS = [
   'managesieve',
 ] as const;
 
-export const FEATURES: Schemas['Feature'][] = [...PROTOCOLS, 'forward-outside'];
+/** The features on which only the plan decides. */
+const OF_PLAN: Schemas['Feature'][] = [
+  'team-mailboxes',
+  'rooms',
+  'retention',
+  'legal-hold',
+  'journal',
+];
+
+export const FEATURES: Schemas['Feature'][] = [...PROTOCOLS, 'forward-outside', ...OF_PLAN];
+
+/** The message that names a feature. */
+export const featureLabel = (name: Schemas['Feature']) =>
+  OF_PLAN.includes(name) ? `feature-${name}` : `permission-${name}`;

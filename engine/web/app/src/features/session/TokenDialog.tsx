@@ -31,6 +31,8 @@ const AREAS: Area[] = [
   'tickets',
   'queue',
   'billing',
+  'legal-hold',
+  'journal',
 ];
 const OPERATOR_AREAS: Area[] = ['cluster', 'metrics'];
 const DAY_MS = 86400000;

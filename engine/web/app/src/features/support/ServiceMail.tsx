@@ -1,12 +1,15 @@
 import { api, call, useGet, type Schemas } from '@/api';
-import { LANGUAGES } from '@/features/creds/Onboarding';
-import { useT } from '@/i18n';
+import { closestLanguage, LANGUAGE_OPTIONS, useT } from '@/i18n';
 import { Alert, Card, Form, Loaded, Page, Select, TextField, useForm } from '@/ui';
 
 function Settings({ settings }: { settings: Schemas['ServiceMail'] }) {
   const [t, { from, signed_by }] = [useT(), settings];
   const form = useForm({
-    initial: { address: settings.address ?? '', name: settings.name, language: settings.language },
+    initial: {
+      address: settings.address ?? '',
+      name: settings.name,
+      language: closestLanguage(settings.language) ?? 'en',
+    },
     submit: async ({ address, ...rest }) => {
       await call(
         api.PATCH('/service-mail', { body: { ...rest, address: address.trim() || null } }),
@@ -31,7 +34,7 @@ function Settings({ settings }: { settings: Schemas['ServiceMail'] }) {
         {...form.field('language')}
         label={t('language')}
         help={t('support-mail-language-help')}
-        options={LANGUAGES}
+        options={LANGUAGE_OPTIONS}
       />
     </Form>
   );

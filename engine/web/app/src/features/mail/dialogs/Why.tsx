@@ -5,10 +5,13 @@ import { path, useAccess } from '@/app';
 import { Results } from '@/features/filter/Results';
 import { Outcome } from '@/features/filter/Trace';
 import { useFormat, useT, type Translate } from '@/i18n';
+import { accountOf } from '@/jmap';
 import { Button, Dialog, Loaded, Muted } from '@/ui';
+import { viewIn } from '../accounts';
 import { useBody, type Body } from '../body';
 import { emailOf, type Summary } from '../cache';
 import { nameOf } from '../folders';
+import { apiNameOf } from '../rights';
 import { isUnverified } from '../sender';
 import { closeDialog, useView } from '../view';
 
@@ -26,8 +29,8 @@ function verdictOf(t: Translate, { keywords }: Summary, body: Body, isJunk: bool
   return answer ? t('wm-why-ham', scores) : t('wm-why-unfiltered');
 }
 
-function Trace({ queueId }: { queueId: string }) {
-  const [t, { account }] = [useT(), useAccess()];
+function Trace({ queueId, account }: { queueId: string; account: string }) {
+  const t = useT();
   const query = useGet('/traces', { params: { query: { search: queueId, account, limit: 1 } } });
   return (
     <Loaded query={query}>
@@ -50,7 +53,8 @@ function Trace({ queueId }: { queueId: string }) {
 }
 
 export default function Why({ emailId }: { emailId: string }) {
-  const [t, f, { account }, { folders }] = [useT(), useFormat(), useAccess(), useView()];
+  const [t, f, { folders }] = [useT(), useFormat(), viewIn(useView(), accountOf(emailId))];
+  const account = apiNameOf(accountOf(emailId), useAccess().account);
   const [email, query] = [emailOf(emailId), useBody(emailId)];
   const places = folders.filter(({ id }) => email?.mailboxIds[id]);
   const explain = (known: Summary, body: Body) => [
@@ -76,7 +80,7 @@ export default function Why({ emailId }: { emailId: string }) {
               {email &&
                 explain(email, body).map((text, index) => text && <li key={index}>{text}</li>)}
             </ul>
-            {body.queueId && <Trace queueId={body.queueId.trim()} />}
+            {body.queueId && <Trace queueId={body.queueId.trim()} account={account} />}
           </>
         )}
       </Loaded>

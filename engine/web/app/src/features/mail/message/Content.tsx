@@ -5,6 +5,7 @@ import { downloadUrl, type BodyPart } from '@/jmap';
 import { Alert, Details, Loaded } from '@/ui';
 import { lazy, Suspense, useState, type ComponentType } from 'react';
 import { contentTypeOf, useParsed, type Body } from '../body';
+import { actsAsOwner } from '../rights';
 import { verificationOf } from '../sender';
 import { useView } from '../view';
 import { Addresses } from './Addresses';
@@ -103,8 +104,8 @@ export function Content(props: Trust & { body: Body; isAttached?: boolean }) {
   const loadsRemote = isAsked || isAllowed === true;
   const attached = (part: BodyPart) => <Attached part={part} isSuspect={isSuspect} />;
   const { all, inline, files } = partsOf(body);
-  // An invitation in a shared account is not the user's to answer.
-  const calendars = account ? [] : all.filter(isCalendar);
+  // A member answers an invitation to its team as one to a group. A mere guest does not answer.
+  const calendars = actsAsOwner(account) ? all.filter(isCalendar) : [];
   const embedded = (name: string) => {
     const part = all.find(({ cid, location }) => name && (cid === name || location === name));
     return part && downloadUrl(part);

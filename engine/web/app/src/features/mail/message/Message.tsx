@@ -12,10 +12,11 @@ import { useEffect } from 'react';
 import { mark, start } from '../actions';
 import { useBody, type Body } from '../body';
 import { emailOf, type Summary } from '../cache';
+import { Authors } from '../Colleagues';
 import { commandsFor } from '../commands';
 import { displayName, shortTime } from '../conversation';
 import { nameOf } from '../folders';
-import { may } from '../rights';
+import { actsAsOwner, apiNameOf, may } from '../rights';
 import { verificationOf } from '../sender';
 import { messageTarget } from '../targets';
 import { dialog, useView } from '../view';
@@ -53,8 +54,9 @@ function MessageMenu({ email, body }: { email: Summary; body: Body }) {
     compose({ mode, emailId });
   const address = from?.email ?? '';
   const add = async () => from && (await import('@/features/contacts/sender')).addSender(from);
-  const rules = `${path`/accounts/${access.account}/rules`}?sender=${encodeURIComponent(address)}`;
-  const [{ fixedWidth }, isShared] = [view.settings, Boolean(view.account)];
+  const owner = apiNameOf(view.account, access.account);
+  const rules = `${path`/accounts/${owner}/rules`}?sender=${encodeURIComponent(address)}`;
+  const [{ fixedWidth }, isGuest] = [view.settings, !actsAsOwner(view.account)];
   const items = [
     item(t('wm-reply-all'), ReplyAll, write('reply-all')),
     item(t('wm-reply-list'), ReplyAll, write('reply-list'), !body.listPost),
@@ -64,7 +66,7 @@ function MessageMenu({ email, body }: { email: Summary; body: Body }) {
       t('wm-redirect'),
       CornerUpRight,
       () => dialog.set({ kind: 'redirect', emailId }),
-      email.keywords.$draft || isShared,
+      email.keywords.$draft || isGuest,
     ),
     item(t('wm-edit-as-new'), FilePen, write('edit-as-new')),
     ...[commands.read, commands.flag, commands.move, commands.remove],
@@ -72,11 +74,11 @@ function MessageMenu({ email, body }: { email: Summary; body: Body }) {
     item(
       t('wm-block'),
       Ban,
-      () => blockSender(access.account, address),
-      !from || isShared || !access.permissions.change_filter || !access.permissions.manager,
+      () => blockSender(owner, address),
+      !from || isGuest || !access.permissions.change_filter || !access.permissions.manager,
     ),
-    item(t('wm-rule'), ListFilter, () => navigate(rules), !from || isShared),
-    item(t('wm-why'), CircleHelp, () => dialog.set({ kind: 'why', emailId }), isShared),
+    item(t('wm-rule'), ListFilter, () => navigate(rules), !from || isGuest),
+    item(t('wm-why'), CircleHelp, () => dialog.set({ kind: 'why', emailId }), isGuest),
     item(
       t(fixedWidth ? 'wm-font-normal' : 'wm-font-fixed'),
       Type,
@@ -124,7 +126,7 @@ function JunkNotice({ emailId }: { emailId: string }) {
   return (
     <div className="wm-notice">
       <span className="wm-wide">{t('wm-in-junk')}</span>
-      {!view.account && (
+      {actsAsOwner(view.account) && (
         <>
           <Button small onPress={() => dialog.set({ kind: 'why', emailId })}>
             {t('wm-why')}
@@ -204,6 +206,7 @@ export function OpenMessage({ email, onToggle }: Props) {
         <span className="muted">{t('wm-via', { domain: body?.verifiedDomain ?? '' })}</span>
       )}
       {isDraft && <DraftBadge email={email} />}
+      {account && <Authors email={email} />}
     </>
   );
   return (
@@ -241,7 +244,9 @@ export function OpenMessage({ email, onToggle }: Props) {
           {body && <MessageMenu email={email} body={body} />}
         </div>
         {body && <Recipients email={email} body={body} />}
-        {body && !isIn('junk') && !account && <Unsubscribe emailId={emailId} body={body} />}
+        {body && !isIn('junk') && actsAsOwner(account) && (
+          <Unsubscribe emailId={emailId} body={body} />
+        )}
         {body && <FileNames parts={partsOf(body).files} />}
       </div>
       {isIn('sent') && maySendFrom(account) && <DeliveryStatus emailId={emailId} />}
@@ -250,7 +255,7 @@ export function OpenMessage({ email, onToggle }: Props) {
           <>
             <Warnings body={loaded} />
             {isIn('junk') && <JunkNotice emailId={emailId} />}
-            {!isDraft && !isIn('junk') && !isIn('sent') && !account && (
+            {!isDraft && !isIn('junk') && !isIn('sent') && actsAsOwner(account) && (
               <ReceiptRequest key={emailId} email={email} body={loaded} />
             )}
             <Content body={loaded} {...trustOf(email, loaded, isIn)} />
@@ -262,7 +267,7 @@ export function OpenMessage({ email, onToggle }: Props) {
 }
 
 export function FoldedMessage({ email, onToggle }: Props) {
-  const [t, f] = [useT(), useFormat()];
+  const [t, f, { account }] = [useT(), useFormat(), useView()];
   const isUnread = !email.keywords.$seen;
   return (
     <button
@@ -275,6 +280,7 @@ export function FoldedMessage({ email, onToggle }: Props) {
       {isUnread && <span className="sr-only">{t('wm-unread')}</span>}
       <bdi className="wm-name">{displayName(email.from?.[0]) || t('wm-no-sender')}</bdi>
       {email.keywords.$draft && <DraftBadge email={email} />}
+      {account && <Authors email={email} />}
       <bdi className="muted wm-excerpt">{email.preview}</bdi>
       {email.hasAttachment && <Paperclip role="img" aria-label={t('wm-has-attachment')} />}
       <span className="muted">{shortTime(f, email.receivedAt)}</span>

@@ -6,6 +6,7 @@ import { useT } from '@/i18n';
 import { accountOf } from '@/jmap';
 import { Alert, Button } from '@/ui';
 import type { Body } from '../body';
+import { actsAsOwner, apiNameOf } from '../rights';
 import { isUnverified, verificationOf } from '../sender';
 import { dismissWarning } from './senderActions';
 
@@ -21,12 +22,13 @@ function impersonationOf(header: string) {
 }
 
 function Impersonation({ body, header }: { body: Body; header: string }) {
-  const [t, { account, permissions }] = [useT(), useAccess()];
+  const [t, { account: own, permissions }] = [useT(), useAccess()];
+  const account = apiNameOf(accountOf(body.blobId), own);
   const { kind, ...values } = impersonationOf(header);
   const address = body.from?.[0]?.email.toLowerCase() ?? '';
   // An address with a wildcard, or without a local part, would stand for others too.
   const enabled =
-    !accountOf(body.blobId) &&
+    actsAsOwner(accountOf(body.blobId)) &&
     kind !== 'other' &&
     verificationOf(body) === 'verified' &&
     /^[^*]+@[^*]+$/.test(address);

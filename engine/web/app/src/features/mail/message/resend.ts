@@ -4,7 +4,7 @@ import { identityFor } from '@/features/compose/addressing';
 import type { Identity } from '@/features/compose/draft';
 import { retrying } from '@/features/compose/submission';
 import { translate } from '@/i18n';
-import { checked, jmap, JmapError } from '@/jmap';
+import { accountOf, checked, jmap, JmapError } from '@/jmap';
 import type { Address, GetResponse, SetError, SetResponse } from '@/jmap';
 import { toast } from '@/ui';
 import type { Body } from '../body';
@@ -16,8 +16,9 @@ const DISPLAYED = {
 };
 
 /** The identity that a message was sent to, so that no other address of the user is revealed. */
-export async function addressedIdentity({ envelopeTo, to, cc, from }: Body) {
-  const { list } = await jmap<GetResponse<Identity>>('Identity/get');
+export async function addressedIdentity({ blobId, envelopeTo, to, cc, from }: Body) {
+  const accountId = accountOf(blobId);
+  const { list } = await jmap<GetResponse<Identity>>('Identity/get', { accountId });
   const envelope = [{ name: null, email: envelopeTo?.replace(/[<>]/g, '') ?? '' }];
   const identity = identityFor(list, [envelope, to, cc, from]) ?? list.at(0);
   if (!identity) throw new Error(translate('wm-no-identity'));

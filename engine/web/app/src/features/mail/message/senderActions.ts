@@ -3,7 +3,7 @@
 import { api, call } from '@/api';
 import { compose } from '@/features/compose';
 import { translate } from '@/i18n';
-import { jmap, JmapError } from '@/jmap';
+import { accountOf, jmap, JmapError } from '@/jmap';
 import { confirm, toast } from '@/ui';
 import type { Body } from '../body';
 
@@ -60,7 +60,8 @@ export async function unsubscribe(emailId: string, body: Body) {
       reason = `${translate('wm-unsubscribe-failed')} `;
     }
   }
-  if (mailto && !reason) return compose({ mode: 'mailto', url: mailto });
+  if (mailto && !reason)
+    return compose({ mode: 'mailto', url: mailto, account: accountOf(emailId) });
   if (await ask(reason + translate('wm-unsubscribe-page', { host }), translate('wm-open-page'))) {
     open(page, '_blank', 'noopener,noreferrer');
   }

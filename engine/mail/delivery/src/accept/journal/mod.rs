@@ -1,0 +1,154 @@
+//! Queues a report of a message for the journal of each domain that it concerns (decision 179).
+//!
+//! Invariants:
+//! - A report is committed before any copy of its message, so no mail arrives or leaves without one.
+//! - A report is never routed, so it passes no filter, script, forward or further journal here.
+//! - Only this server delivers a message that claims to be a report to one of its archives.
+//! - Service mail is not journaled, because its links open accounts.
+
+mod parties;
+mod report;
+
+use super::{Acceptor, Incoming, Options, Problem, Source, fault};
+use crate::compose::{HEADER_MAX_BYTES, Text};
+use crate::edits::Version;
+use crate::loops;
+use crate::plan::{Owners, Plan};
+use bytes::Bytes;
+use estafette_directory::Directory;
+use estafette_mailstore::{Error, NewQueueEntry};
+use estafette_node::admission::{offload, pace};
+use estafette_raft::NewBlob;
+use estafette_types::{AccountId, BodyType, DomainId, ForwardPath};
+use parties::Report;
+
+/// The field by which archivers recognise a report (MS-XJRNL §2.2). Some need exactly this case.
+const REPORT_FIELD: &str = "X-MS-Journal-Report";
+/// The part of a message in which the end of its header is sought first.
+const USUAL_HEADER_BYTES: u64 = 64 * 1024;
+
+async fn header_of(message: &NewBlob) -> Result<Bytes, Error> {
+    let mut text = Text::split(message.read(0..USUAL_HEADER_BYTES)?);
+    if !text.has_separator() && message.len() > USUAL_HEADER_BYTES {
+        offload().await;
+        // The server's own fields come on top of those that the limit applies to.
+        text = Text::split(message.read(0..2 * HEADER_MAX_BYTES as u64)?);
+    }
+    Ok(text.pieces().next().cloned().unwrap_or_default())
+}
+
+fn claims_to_be_report(header: &[u8]) -> bool {
+    estafette_mime::field_values(header, REPORT_FIELD).next().is_some()
+}
+
+/// Defers the recipients that would add to a full journal, and returns whether there are any. The mail of
+/// the server still passes. So does that for another customer's list or forward, which one member must not
+/// be able to stop, and which counts in that customer's sending limits.
+fn defer_full(directory: &Directory, incoming: &Incoming, reports: &[Report], plan: &mut Plan) -> bool {
+    if matches!(incoming.source, Source::Generated { .. }) {
+        return false;
+    }
+    let customer_at = |owner: usize| match &incoming.envelope.recipients.get(owner)?.path {
+        ForwardPath::Address(to) => directory.customer_of_domain(directory.receiving_domain(&to.domain)?.id),
+        ForwardPath::Postmaster => None,
+    };
+    let mut owners = Owners::new();
+    for report in reports.iter().filter(|report| report.is_full) {
+        let own = directory.customer_of_domain(DomainId(report.tag.domain));
+        let is_exempt =
+            |owner: &usize| !report.is_sent && customer_at(*owner).is_some_and(|of| Some(of) != own);
+        owners.extend(report.owners.iter().filter(|owner| !is_exempt(owner)));
+    }
+    plan.settle(&owners, Some(Problem::JournalFull));
+    !owners.is_empty()
+}
+
+impl Acceptor {
+    /// Commits the reports of a complete plan. A recipient whose report cannot be committed fails.
+    pub(super) async fn journal(
+        &self,
+        incoming: &Incoming,
+        options: &Options,
+        addressees: &[(usize, AccountId)],
+        plan: &mut Plan,
+    ) {
+        if incoming.log.about.is_some() {
+            return;
+        }
+        self.refuse_forged_reports(incoming, plan).await;
+        let mut reports = self.plan_reports(incoming, addressees, plan).await;
+        if defer_full(&self.directory().read(), incoming, &reports, plan) {
+            reports = self.plan_reports(incoming, addressees, plan).await;
+        }
+        for report in reports {
+            pace().await;
+            let message = plan.edits.blob(report.version).unwrap_or(&incoming.body);
+            if let Err(error) = self.queue_report(incoming, options, &report, message).await {
+                tracing::warn!(queue_id = %incoming.id, domain = %report.name, %error, "cannot queue a journal report");
+                plan.settle(&Owners::from_iter(report.owners), Some(fault(error)));
+            }
+        }
+    }
+
+    async fn queue_report(
+        &self,
+        incoming: &Incoming,
+        options: &Options,
+        report: &Report,
+        message: &NewBlob,
+    ) -> Result<(), Error> {
+        let header = header_of(message).await?;
+        // Anybody can write the field, so it takes a token of this journal to leave a message out.
+        if !report.is_sent
+            && claims_to_be_report(&header)
+            && loops::has_journal_token(self.directory(), &report.name, message)
+        {
+            tracing::warn!(queue_id = %incoming.id, domain = %report.name, "a journal report has returned; it is not journaled again");
+            return Ok(());
+        }
+        let text = report.text(&incoming.envelope.reverse_path, &header);
+        // A repetition for the same recipients adds no report.
+        let id = options.first.derived(&format!("journal {}\n{text}", report.tag.domain), &[]);
+        let body_type = match incoming.envelope.body_type {
+            BodyType::BinaryMime => BodyType::BinaryMime,
+            _ => BodyType::EightBitMime,
+        };
+        let (head, tail) = report.frame(self.directory(), id, &text, (&header, message), body_type);
+        let body = self.enclose(head, message, tail).await?;
+        let entry = NewQueueEntry::of_report(id, report.tag, report.archive.clone(), &body, body_type);
+        self.queue.enqueue(entry, vec![body]).await?;
+        tracing::info!(queue_id = %incoming.id, report = %id, domain = %report.name, "journal report queued");
+        Ok(())
+    }
+
+    /// Rejects the recipients that would pass a message with [`REPORT_FIELD`] to an archive, which
+    /// would believe the envelope in its text.
+    async fn refuse_forged_reports(&self, incoming: &Incoming, plan: &mut Plan) {
+        let mut copies: Vec<(Version, Owners)> = Vec::new();
+        {
+            let directory = self.directory().read();
+            for to in plan.mailboxes.values().flatten() {
+                if directory.journals_into(to.account).next().is_some() {
+                    copies.push((plan.edits.of_copy(to.account, to.filing.copy), to.owners.clone()));
+                }
+            }
+            for (to, owners) in &plan.outside {
+                // Archivers take mail for any address, so the whole domain counts.
+                if directory.has_remote_archive_in(&to.address.domain) {
+                    copies.push((plan.edits.of_queued(to), owners.clone()));
+                }
+            }
+        }
+        for (version, copies) in crate::edits::by_version(copies, |(version, _)| *version) {
+            let problem = match header_of(plan.edits.blob(version).unwrap_or(&incoming.body)).await {
+                Ok(header) if claims_to_be_report(&header) => Problem::Rejected(
+                    "This recipient accepts journal reports only from its server".to_owned(),
+                ),
+                Ok(_) => continue,
+                Err(error) => fault(error),
+            };
+            let owners: Owners = copies.into_iter().flat_map(|(_, owners)| owners).collect();
+            plan.settle(&owners, Some(problem));
+        }
+    }
+}

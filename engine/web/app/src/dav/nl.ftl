@@ -1,0 +1,40 @@
+dav-side = Zijkolom tonen of verbergen
+dav-name-book = Contacten
+dav-name-calendar = Agenda
+dav-name-birthdays = Verjaardagen
+dav-name-collected = Ontvangers
+dav-name-directory = Adreslijst
+dav-more = en nog { $count }
+dav-delete-title = { $name } verwijderen?
+dav-delete-body = De hele inhoud wordt ook verwijderd, op al uw apparaten. Dit kan niet ongedaan worden gemaakt.
+dav-delete-meetings = Uw komende vergaderingen hierin worden geannuleerd en uitnodigingen worden afgewezen. De deelnemers krijgen een e-mail.
+dav-share = Delen…
+dav-shared = Met u gedeeld
+dav-read-only = Alleen-lezen
+dav-unsubscribe = Opzeggen
+dav-unsubscribe-title = Abonnement op { $name } opzeggen?
+dav-unsubscribe-body = De afspraken verdwijnen van al uw apparaten. De externe agenda verandert niet.
+dav-decline = Weigeren
+dav-decline-title = { $name } weigeren?
+dav-decline-body = Dit verdwijnt van al uw apparaten; voor de eigenaar verandert er niets. U kunt het weer accepteren onder Delen in uw instellingen.
+dav-file = Bestand
+dav-import = Importeren
+dav-import-into = Importeren in
+dav-import-server = Al uw agenda’s en contacten van een andere server kopiëren:
+dav-import-empty = Dit bestand bevat niets om te importeren.
+dav-import-found = Te importeren: { $count }. Al aanwezig: { $known }.
+dav-import-preview = Voorbeeld
+dav-import-known = Al aanwezig
+dav-imported = { $count ->
+    [one] { $count } item geïmporteerd.
+   *[other] { $count } items geïmporteerd.
+}
+error-dav-invalid = De server vindt deze gegevens ongeldig: { $message }
+error-dav-exists = Er is al een item met hetzelfde kenmerk.
+error-dav-reload = De gegevens zijn gewijzigd. Laad de pagina opnieuw.
+error-dav-gone = Dit bestaat niet meer. Misschien is het elders verwijderd.
+error-dav-conflict = Dit is intussen elders gewijzigd, dus er is niets opgeslagen. Probeer het opnieuw om uw wijziging op de nieuwe versie toe te passen.
+error-dav-denied = U hebt hiervoor geen rechten.
+error-dav-unfetched = De server kon deze agenda niet ophalen ({ $message }). Controleer het adres.
+error-dav-unsent = Het bericht kon niet worden verzonden ({ $message }).
+error-dav-refused = De server heeft dit geweigerd: { $message }

@@ -1,0 +1,40 @@
+backups-own-help = Holen Sie Nachrichten, einen Ordner oder alles aus einem Backup des Servers zurück.
+backups-none = Keine Backups
+backups-none-help = Der Server hat kein Backup, aus dem Sie E-Mails wiederherstellen können.
+backups-time = Datum
+backups-messages = Nachrichten
+backups-restore = Wiederherstellen
+backups-started = Gestartet. Das Ergebnis erscheint auf dieser Seite.
+backups-own-jobs = Letzte Wiederherstellungen
+backups-job = Auftrag
+backups-result = Ergebnis
+backups-kind-restore = Wiederherstellung
+backups-result-restore = Wiederhergestellte Nachrichten: { $messages }; schon vorhanden: { $present }
+backups-more-problems = Weitere Probleme und Hinweise: { $count }
+backups-state-queued = Wartet
+backups-state-running = Läuft
+backups-state-done = Fertig
+backups-state-failed = Fehlgeschlagen
+backups-state-unverified = Nicht geprüft
+backups-state-verified = Geprüft
+backups-state-damaged = Beschädigt
+backups-restore-from = Stand vom { $time } wiederherstellen
+backups-restore-help = Eine Wiederherstellung ergänzt nur, was fehlt. Nichts wird gelöscht oder ersetzt.
+backups-restore-selected = { $count ->
+    [one] { $count } Nachricht wiederherstellen
+   *[other] { $count } Nachrichten wiederherstellen
+}
+backups-choose = Ordner oder Nachrichten auswählen
+backups-not-found = Dieses Backup enthält das Konto oder den Ordner nicht.
+backups-folder = Ordner im Backup
+backups-all-folders = Alle Ordner
+backups-select-help = Wählen Sie Nachrichten aus. Ohne Auswahl wird der ganze Ordner mit seinen Unterordnern wiederhergestellt.
+backups-subject = Betreff
+backups-from = Von
+backups-older = Ältere Nachrichten anzeigen
+backups-place = Ziel
+backups-place-beside = Ein eigener Ordner
+backups-place-original = Die ursprünglichen Ordner
+backups-place-original-help = Nachrichten, die noch in einem Ordner liegen, werden übersprungen, und die im Papierkorb werden zurückverschoben. Bei einem ganzen Konto kehren auch fehlende Kontakte und Termine zurück.
+backups-new-folder = Name des Ordners
+backups-default-folder = Wiederhergestellt { $day }

@@ -1,0 +1,40 @@
+backups-own-help = Haal berichten, een map of alles terug uit een back-up van de server.
+backups-none = Geen back-ups
+backups-none-help = De server heeft geen back-up waaruit u e-mail kunt herstellen.
+backups-time = Datum
+backups-messages = Berichten
+backups-restore = Herstellen
+backups-started = Gestart. Het resultaat verschijnt op deze pagina.
+backups-own-jobs = Recente herstelacties
+backups-job = Taak
+backups-result = Resultaat
+backups-kind-restore = Herstel
+backups-result-restore = Herstelde berichten: { $messages }; al aanwezig: { $present }
+backups-more-problems = Overige problemen en opmerkingen: { $count }
+backups-state-queued = Wacht
+backups-state-running = Bezig
+backups-state-done = Klaar
+backups-state-failed = Mislukt
+backups-state-unverified = Niet gecontroleerd
+backups-state-verified = Gecontroleerd
+backups-state-damaged = Beschadigd
+backups-restore-from = Herstellen uit { $time }
+backups-restore-help = Bij herstel wordt alleen toegevoegd wat ontbreekt. Er wordt niets verwijderd of vervangen.
+backups-restore-selected = { $count ->
+    [one] { $count } bericht herstellen
+   *[other] { $count } berichten herstellen
+}
+backups-choose = Kies een map of berichten
+backups-not-found = Deze back-up bevat dat account of die map niet.
+backups-folder = Map in de back-up
+backups-all-folders = Alle mappen
+backups-select-help = Selecteer berichten, of geen enkel om de hele map met submappen te herstellen.
+backups-subject = Onderwerp
+backups-from = Van
+backups-older = Oudere berichten tonen
+backups-place = Bestemming
+backups-place-beside = Een aparte map
+backups-place-original = De oorspronkelijke mappen
+backups-place-original-help = Berichten die nog in een map staan, worden overgeslagen, en die in de Prullenbak gaan terug. Bij een heel account komen ook ontbrekende contacten en afspraken terug.
+backups-new-folder = Naam van de map
+backups-default-folder = Hersteld { $day }

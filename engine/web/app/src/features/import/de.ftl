@@ -1,0 +1,54 @@
+mail-files = E-Mails importieren
+mail-files-help = Fügt E-Mails aus Dateien hinzu, etwa aus Thunderbird oder Google Takeout. Wenn Sie eine Datei erneut in denselben Ordner importieren, entsteht nichts doppelt.
+mail-files-files = mbox- oder EML-Dateien
+mail-files-files-help = Entpacken Sie Archive zuerst. Pro Datei stehen zehn Minuten zur Verfügung; teilen Sie sehr große Dateien daher auf.
+mail-files-count = { $count } Dateien
+mail-files-into = In den Ordner
+mail-files-new = Neuer Ordner
+mail-files-name = Name des neuen Ordners
+mail-files-start = Importieren
+mail-files-sending = { $name } wird importiert. Lassen Sie diese Seite geöffnet.
+mail-files-imported = Importierte Nachrichten: { $count }
+mail-files-duplicates = Schon früher in diesen Ordner importiert und daher übersprungen: { $count }
+mail-files-problem = { $name }: { $text }
+mail-files-problems = Es gab { $count } Probleme. Dies sind die letzten.
+mail-files-too-large = Zu große und daher ausgelassene Nachrichten: { $count }
+mail-files-truncated = Nachrichten, deren Ende in der Datei fehlt: { $count }
+mail-files-lost-labels = Einige Labels konnten nicht übernommen werden.
+mail-files-stopped = Der Import wurde hier abgebrochen; ein Teil dieser Datei ist vielleicht gespeichert. Importieren Sie dieselben Dateien erneut, um den Rest zu übernehmen.
+error-not-a-mail-file = Dies ist weder eine mbox- noch eine EML-Datei.
+error-mail-file-too-long = Die Datei enthält zu viele Nachrichten. Teilen Sie sie auf.
+dav-copy = Kalender und Kontakte kopieren
+dav-copy-help = Kopiert alle Ihre Kalender und Adressbücher von einem anderen CalDAV- oder CardDAV-Server. Niemand wird erneut eingeladen. Sie können das wiederholen; Ihre Änderungen hier bleiben erhalten.
+dav-copy-url = Adresse des alten Servers
+dav-copy-url-help = Zum Beispiel https://dav.example.org/
+dav-copy-login = Benutzername auf dem alten Server
+dav-copy-password = Passwort auf dem alten Server
+dav-copy-password-help = Es wird nicht gespeichert. Manche Anbieter verlangen ein App-Passwort.
+dav-copy-keep-deleted = Einträge behalten, die seit dem letzten Kopieren auf dem alten Server gelöscht wurden
+dav-copy-start = Kopieren
+dav-copy-running = Wird kopiert. Lassen Sie diese Seite geöffnet.
+dav-copy-done = Das Kopieren ist beendet
+dav-copy-added = Hinzugefügte Einträge: { $count }
+dav-copy-updated = Aktualisiert: { $count }
+dav-copy-deleted = Gelöscht, wie auf dem alten Server: { $count }
+dav-copy-unchanged = Schon vorhanden: { $count }
+dav-copy-kept = Hier geändert oder gelöscht und so belassen: { $count }
+dav-copy-skipped = Ausgelassen: { $count }
+dav-copy-invalid = „{ $what }“ ist beschädigt.
+dav-copy-too-large = „{ $what }“ ist zu groß.
+dav-copy-conflict = „{ $what }“ wurde auch hier geändert oder gelöscht und daher so belassen.
+dav-copy-duplicate = „{ $what }“ hat dieselbe Kennung wie ein anderer Eintrag.
+dav-copy-refused = „{ $what }“ lässt sich in diesem Kalender oder Konto nicht speichern.
+dav-copy-unreadable = „{ $what }“ konnte vom alten Server nicht gelesen werden.
+dav-copy-not-owned = „{ $what }“ gehört jemand anderem oder ist schreibgeschützt und wurde nicht kopiert.
+dav-copy-no-service =
+    { $what ->
+        [contacts] Der alte Server hat unter dieser Adresse keine Adressbücher.
+       *[calendars] Der alte Server hat unter dieser Adresse keine Kalender.
+    }
+mail-export = Exportieren
+mail-export-help = Lädt alle E-Mails, Kontakte, Kalender und Einstellungen als ein tar-Archiv herunter. Ihr eigener Export enthält auch gelöschte E-Mails, die sich noch wiederherstellen lassen. Die meisten E-Mail-Programme lesen mbox-Dateien; Maildir eignet sich für einen anderen Server.
+mail-export-mbox = mbox-Dateien
+mail-export-eml = EML-Dateien
+mail-export-maildir = Maildir

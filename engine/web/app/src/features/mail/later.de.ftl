@@ -1,0 +1,16 @@
+wm-why-folder = Die Nachricht liegt im Ordner { $folder }.
+wm-why-reported = Sie oder eine Ihrer E-Mail-Apps haben sie als Spam gemeldet.
+wm-why-cleared = Sie oder eine Ihrer E-Mail-Apps haben gemeldet, dass sie kein Spam ist.
+wm-why-denied = Der Absender steht auf einer Sperrliste: Ihrer eigenen oder der Ihrer Domain oder des Servers.
+wm-why-allowed = Der Absender ist zugelassen, daher hat der Filter sie durchgelassen.
+wm-why-spam = Der Filter hielt sie für Spam: Ihre Punktzahl war { $score }, und Spam beginnt bei { $threshold }.
+wm-why-check = Der Filter hielt sie für Spam, weil eine einzelne Prüfung so entschieden hat.
+wm-why-ham = Der Filter hat sie durchgelassen: Ihre Punktzahl war { $score }, und Spam beginnt bei { $threshold }.
+wm-why-moved = Der Filter hielt sie beim Eingang nicht für Spam. Eine Regel, eine E-Mail-App oder Sie selbst haben sie verschoben, oder der Server, nachdem andere dieselbe Nachricht gemeldet hatten.
+wm-why-unfiltered = Der Filter hat sie nicht geprüft. Sie kam aus Ihrer Organisation oder von diesem Server, wurde importiert oder traf ein, als der Filter ausgeschaltet war.
+wm-why-filed = Eine Ihrer Regeln, eine E-Mail-App oder Sie selbst haben sie in diesen Ordner gelegt.
+wm-why-verified = Die Domain { $domain } hat bestätigt, dass sie die Nachricht gesendet hat.
+wm-why-client = Der Server { $client } hat sie am { $time } übergeben.
+wm-why-recipient = Sie wurde an { $address } gesendet.
+wm-why-no-log = Das Nachrichtenprotokoll enthält die Details nicht mehr.
+wm-why-settings = Spam-Einstellungen

@@ -1,0 +1,16 @@
+wm-why-folder = Het bericht staat in { $folder }.
+wm-why-reported = U, of een van uw mail-apps, heeft het als spam gemeld.
+wm-why-cleared = U, of een van uw mail-apps, heeft gemeld dat het geen spam is.
+wm-why-denied = De afzender staat op een blokkeerlijst: die van u, van uw domein of van de server.
+wm-why-allowed = De afzender staat op een lijst met toegestane afzenders, dus het filter liet het door.
+wm-why-spam = Het filter zag het als spam: het scoorde { $score }, en spam begint bij { $threshold }.
+wm-why-check = Het filter zag het als spam, omdat één controle dat besliste.
+wm-why-ham = Het filter liet het door: het scoorde { $score }, en spam begint bij { $threshold }.
+wm-why-moved = Het filter zag het bij aankomst niet als spam. Een regel, een mail-app of u heeft het verplaatst, of de server deed dat nadat anderen hetzelfde bericht meldden.
+wm-why-unfiltered = Het filter heeft het niet onderzocht. Het kwam van uw eigen organisatie of van deze server, is geïmporteerd, of kwam aan toen het filter uit stond.
+wm-why-filed = Een van uw regels, een mail-app of u heeft het in deze map gezet.
+wm-why-verified = Het domein { $domain } heeft bevestigd dat het dit bericht heeft verzonden.
+wm-why-client = De server op { $client } heeft het afgeleverd op { $time }.
+wm-why-recipient = Het is verzonden aan { $address }.
+wm-why-no-log = Het berichtenlogboek heeft de details niet meer.
+wm-why-settings = Spaminstellingen

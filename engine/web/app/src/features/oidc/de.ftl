@@ -1,0 +1,13 @@
+oidc-sign-in = Weiter mit { $name }
+oidc-confirm = Mit { $name } bestätigen
+oidc-confirmed = Ihre Anmeldung ist bestätigt. Sie können diesen Tab schließen.
+oidc-back = Zurück zur Anmeldung
+error-oidc-denied = Der Identitätsanbieter hat Sie nicht angemeldet ({ $reason }).
+error-oidc-no-account = Zu Ihrer Identität gehört hier kein Konto. Geben Sie Ihrem Administrator diese Kennung (Subject):
+error-oidc-unavailable = Der Identitätsanbieter ist gerade nicht verfügbar. Versuchen Sie es später erneut.
+error-oidc-revoked = Die Sitzungen dieses Kontos wurden beendet. Melden Sie sich bei Ihrem Identitätsanbieter ab und wieder an.
+error-oidc-refused = Die Antwort des Identitätsanbieters ist ungültig. Melden Sie sich erneut an.
+error-oidc-unknown-flow = Diese Anmeldung ist abgelaufen oder wurde in einem anderen Browser begonnen. Melden Sie sich erneut an.
+error-oidc-foreign-host = Dieses Konto kann Single Sign-on unter dieser Adresse nicht nutzen. Melden Sie sich bei { $host } an.
+error-oidc-other-account = Sie haben sich beim Identitätsanbieter als jemand anderes angemeldet.
+error-oidc-no-provider = Dafür ist kein Identitätsanbieter eingerichtet.

@@ -1,0 +1,13 @@
+oidc-sign-in = Doorgaan met { $name }
+oidc-confirm = Bevestigen met { $name }
+oidc-confirmed = Uw login is bevestigd. U kunt dit tabblad sluiten.
+oidc-back = Terug naar inloggen
+error-oidc-denied = De identiteitsprovider heeft u niet ingelogd ({ $reason }).
+error-oidc-no-account = Geen enkel account hier hoort bij uw identiteit. Geef deze subject-ID aan uw beheerder:
+error-oidc-unavailable = De identiteitsprovider is nu niet te gebruiken. Probeer het later opnieuw.
+error-oidc-revoked = De sessies van dit account zijn beëindigd. Log uit bij uw identiteitsprovider en log opnieuw in.
+error-oidc-refused = Het antwoord van de identiteitsprovider is ongeldig. Log opnieuw in.
+error-oidc-unknown-flow = Deze login is verlopen of in een andere browser begonnen. Log opnieuw in.
+error-oidc-foreign-host = Dit account kan op dit adres geen single sign-on gebruiken. Log in op { $host }.
+error-oidc-other-account = U bent bij de identiteitsprovider als iemand anders ingelogd.
+error-oidc-no-provider = Hiervoor is geen identiteitsprovider ingesteld.

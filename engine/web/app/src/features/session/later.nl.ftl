@@ -1,0 +1,136 @@
+sessions-title = Sessies
+sessions-search = Account, IP-adres of protocol
+sessions-program = Browser of protocol
+sessions-client = IP-adres
+sessions-start = Ingelogd
+sessions-active = Laatst actief
+sessions-now = Nu
+sessions-current = Deze browser
+sessions-via = gewisseld van { $from } naar { $to }
+sessions-browser-on = { $browser } op { $system }
+sessions-end = Beëindigen
+sessions-end-others = Andere sessies beëindigen
+sessions-end-all = Alle sessies beëindigen
+sessions-end-title = { $count ->
+    [one] Deze sessie beëindigen?
+   *[other] { $count } sessies beëindigen?
+}
+sessions-end-body = Een browser moet opnieuw inloggen. Een mail-app maakt vanzelf weer verbinding zolang het wachtwoord geldig is.
+sessions-ended = { $count ->
+    [one] { $count } sessie beëindigd.
+   *[other] { $count } sessies beëindigd.
+}
+sessions-missing = { $count ->
+    [one] { $count } node antwoordde niet. Mail-apps kunnen er nog mee verbonden zijn.
+   *[other] { $count } nodes antwoordden niet. Mail-apps kunnen er nog mee verbonden zijn.
+}
+sessions-single = Slechts één browser tegelijk toestaan
+sessions-single-help = Inloggen beëindigt de sessie van elke andere browser. Mail-apps blijven verbonden.
+sessions-empty = Er is niemand ingelogd
+sessions-empty-help = Browsers en mail-apps verschijnen hier zolang ze verbonden zijn.
+sign-ins-title = Inloggeschiedenis
+sign-ins-help = Gelijke pogingen van één dag staan op één regel. Het kan een half uur duren voordat herhalingen zijn geteld.
+sign-ins-result = Resultaat
+sign-ins-count = Aantal
+sign-ins-since = Sinds { $date }
+sign-ins-empty = Nog niet ingelogd
+sign-ins-empty-help = Elke poging vanuit een browser of mail-app komt hier te staan.
+sign-ins-protocol-web = Browser
+sign-ins-protocol-http = API met wachtwoord
+sign-ins-protocol-token = API met token
+sign-ins-protocol-imap = IMAP
+sign-ins-protocol-jmap = JMAP
+sign-ins-protocol-dav = CardDAV, CalDAV
+sign-ins-protocol-pop3 = POP3
+sign-ins-protocol-managesieve = ManageSieve (regels)
+sign-ins-protocol-smtp = SMTP (verzenden)
+sign-ins-result-success = Ingelogd
+sign-ins-result-wrong-password = Onjuist wachtwoord
+sign-ins-result-wrong-code = Onjuiste code
+sign-ins-result-refused = Geweigerd
+sign-ins-result-blocked = Te veel pogingen
+links-title = Gekoppelde accounts
+links-add = Account koppelen
+links-add-help = U kunt dan van dit account naar het andere wisselen, maar niet andersom.
+links-password = Wachtwoord van dat account
+links-link = Koppelen
+links-direction = Toegang
+links-outgoing = Van hieruit te openen
+links-incoming = Kan dit account openen
+links-unusable = Niet bruikbaar: uitgeschakeld, of de rol is gewijzigd
+links-since = Gekoppeld
+links-switch = Ernaartoe wisselen
+links-unlink = Ontkoppelen
+links-unlink-title = { $name } ontkoppelen?
+links-unlink-body = Sessies die de koppeling gebruiken, eindigen. Om het account opnieuw te koppelen, hebt u het wachtwoord ervan nodig.
+links-unlinked = Ontkoppeld.
+links-empty = Geen gekoppelde accounts
+links-empty-help = Koppel een ander account op deze server om het via het gebruikersmenu te bereiken.
+links-indirect = Log in met het eigen wachtwoord van dit account om een koppeling toe te voegen.
+links-shared-title = Gezamenlijke login
+links-shared-help = Eén naam met een eigen wachtwoord, gevolgd door een keuze uit uw accounts. Tweede factoren blijven gelden. De login vervalt als u het wachtwoord van dit account wijzigt.
+links-shared-name = Inloggen als
+links-shared-set = Gezamenlijke login instellen
+links-shared-change = Wachtwoord ervan wijzigen
+links-shared-current = Huidig wachtwoord van dit account
+links-shared-password = Wachtwoord van de gezamenlijke login
+links-shared-again = Nogmaals hetzelfde
+links-shared-differs = De twee wachtwoorden verschillen.
+links-shared-remove-title = De gezamenlijke login verwijderen?
+links-shared-remove-body = Het wachtwoord werkt dan niet meer en de sessies eindigen. De koppelingen blijven bestaan.
+tokens-rights = Een token heeft nooit meer rechten dan de maker nu heeft, en kan geen wachtwoorden of rollen wijzigen.
+tokens-rights-owner = Met een token kan een JMAP-app uw e-mail lezen en verzenden zonder uw wachtwoord. Het geeft geen andere toegang.
+tokens-create = Token aanmaken
+tokens-created = Token aangemaakt
+tokens-secret = Token
+tokens-usage = Stuur het met elk verzoek mee, bijvoorbeeld:
+tokens-name-help = Waarvoor het is, zoals ‘Facturatiesysteem’.
+tokens-account = Handelt als
+tokens-created-at = Aangemaakt
+tokens-expires = Verloopt
+tokens-expired = Verlopen
+tokens-days = Over { $count } dagen
+tokens-scope = Bereik
+tokens-reach-all = Alle onderdelen behalve facturatie, mailboxen, juridische bewaring, journalen, JMAP en DAV
+tokens-reach-some = Alleen bepaalde onderdelen
+tokens-areas = Onderdelen
+tokens-read-only = Alleen-lezen
+tokens-read-only-help = Het token kan niets wijzigen.
+tokens-domain = Alleen dit domein
+tokens-domain-help = Inclusief de subdomeinen. Laat leeg voor al uw domeinen.
+tokens-domain-gone = Verwijderd domein
+tokens-area-accounts = Accounts
+tokens-area-aliases = Aliassen
+tokens-area-domains = Domeinen
+tokens-area-filter = Spamfilter
+tokens-area-logs = Logboeken en statistieken
+tokens-area-mail = Mailboxen
+tokens-area-jmap = Eigen e-mail (JMAP)
+tokens-area-dav = Eigen contacten en agenda’s (DAV)
+tokens-area-tickets = Supporttickets
+tokens-area-queue = Uitgaande e-mail
+tokens-area-billing = Facturatie: klanten, domeinen, uitnodigingen, wachtwoorden en inloglinks
+tokens-area-legal-hold = Juridische bewaring en de bewaarde e-mail
+tokens-area-journal = Journalen
+tokens-area-cluster = Cluster
+tokens-area-metrics = Meetwaarden
+tokens-revoke = Intrekken
+tokens-revoke-title = { $count ->
+    [one] Dit token intrekken?
+   *[other] { $count } tokens intrekken?
+}
+tokens-revoke-body = Wat { $names } gebruikt, verliest direct de toegang, en de uitnodigingen en inloglinks die ermee zijn gemaakt, vervallen. Dit kan niet ongedaan worden gemaakt.
+tokens-revoked = Ingetrokken.
+issued-title = Te controleren wachtwoorden
+issued-help = De wachtwoorden van deze accounts zijn met de ingetrokken toegang ingesteld. Had een indringer die toegang, neem deze accounts dan terug.
+issued-account = Account
+issued-time = Wachtwoord ingesteld
+issued-way = Hoe
+issued-directly = Rechtstreeks ingesteld
+issued-by-invitation = Via een uitnodiging gekozen
+issued-state = Status
+issued-valid = Nog geldig
+issued-replaced = Gewijzigd door wie het kende
+issued-more = Niet alle wachtwoorden worden getoond. Zie het auditlogboek.
+tokens-empty = Geen tokens
+tokens-empty-help = Maak er een voor elk script, met niet meer bereik dan nodig is.

@@ -1,0 +1,15 @@
+error-jmap-accountNotFound = Dieses Postfach ist nicht mehr für Sie freigegeben.
+error-jmap-accountReadOnly = Sie dürfen dieses Postfach nur lesen.
+error-jmap-alreadyExists = Ein Ordner mit diesem Namen existiert bereits. Wählen Sie einen anderen Namen.
+error-jmap-mailboxHasChild = Dieser Ordner enthält Unterordner. Verschieben oder löschen Sie diese zuerst.
+error-jmap-messageUnavailable = Diese Nachricht ist vorübergehend nicht verfügbar. Versuchen Sie es später erneut.
+error-jmap-notFound = Dieses Element existiert nicht mehr. Vielleicht wurde es an anderer Stelle gelöscht.
+error-jmap-overQuota = Dafür ist im Postfach kein Platz. Löschen Sie einige E-Mails und leeren Sie den Papierkorb.
+error-jmap-serverUnavailable = Der Server kann gerade nicht auf Ihre E-Mails zugreifen. Versuchen Sie es gleich noch einmal.
+error-jmap-tooLarge = Das ist größer, als der Server erlaubt.
+error-jmap-tooManyKeywords = Es gibt zu viele Labels. Entfernen Sie zuerst eines.
+error-jmap-unsupportedFilter = Diese Suche enthält zu viele Wörter. Entfernen Sie einige.
+error-jmap-unsupportedSort = Für diese Sortierung sind es zu viele Nachrichten. Sortieren Sie nach Datum oder nutzen Sie die Suche.
+error-jmap-other = Der Server hat dies abgelehnt: { $message }
+error-offline = Das ist offline nicht verfügbar.
+error-mailbox-not-moved = Ihr Postfach liegt noch auf dem bisherigen Server. Nutzen Sie bis zum Umzug Ihr E-Mail-Programm oder Ihr bisheriges Webmail.

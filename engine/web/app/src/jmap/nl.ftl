@@ -1,0 +1,15 @@
+error-jmap-accountNotFound = Deze mailbox wordt niet meer met u gedeeld.
+error-jmap-accountReadOnly = U mag deze mailbox alleen lezen.
+error-jmap-alreadyExists = Er bestaat al een map met deze naam. Kies een andere naam.
+error-jmap-mailboxHasChild = Deze map bevat andere mappen. Verplaats of verwijder die eerst.
+error-jmap-messageUnavailable = Dit bericht is tijdelijk niet beschikbaar. Probeer het later opnieuw.
+error-jmap-notFound = Dit bestaat niet meer. Misschien is het elders verwijderd.
+error-jmap-overQuota = Hiervoor is geen ruimte in de mailbox. Verwijder e-mail en leeg de Prullenbak.
+error-jmap-serverUnavailable = De server kan nu niet bij uw e-mail. Probeer het zo opnieuw.
+error-jmap-tooLarge = Dit is groter dan de server aanneemt.
+error-jmap-tooManyKeywords = Er zijn te veel labels. Verwijder er eerst een.
+error-jmap-unsupportedFilter = Deze zoekopdracht heeft te veel woorden. Laat er enkele weg.
+error-jmap-unsupportedSort = Er zijn te veel berichten voor deze volgorde. Sorteer op datum, of zoek.
+error-jmap-other = De server heeft dit geweigerd: { $message }
+error-offline = Dit is offline niet beschikbaar.
+error-mailbox-not-moved = Uw mailbox staat nog op de vorige server. Gebruik tot de verhuizing uw e-mailprogramma of uw vorige webmail.
