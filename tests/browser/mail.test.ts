@@ -323,8 +323,12 @@ test('after the session has ended, an action waits for the new sign-in', async (
   const page = await openMail(site, login);
   await row(page, 'One').getByRole('checkbox').click();
   await settled(page);
+  // A request in the background must not open the dialog before the click.
+  const clicked = Promise.withResolvers<void>();
+  await page.route('**/*', (route) => clicked.promise.then(() => route.fallback()));
   await page.context().clearCookies();
   await press(page, 'Delete');
+  clicked.resolve();
   await page.getByRole('dialog').locator('[name=password]').fill(login.password);
   await page.keyboard.press('Enter');
   await expect.poll(() => subjects(login, 'Trash')).toEqual(['One']);

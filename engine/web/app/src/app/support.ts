@@ -14,7 +14,7 @@ const SCREENS = [
   ...below('/operator', 'jobs tickets queue log statistics plans'),
   '/customers',
   '/customers/$customer',
-  ...below('/customers/$customer', 'branding retention single-sign-on ldap'),
+  ...below('/customers/$customer', 'branding single-sign-on ldap'),
   '/domains',
   '/domains/$domain',
   ...below('/domains/$domain', 'settings accounts aliases filter log statistics dns delegates'),
