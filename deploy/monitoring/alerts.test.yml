@@ -231,6 +231,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_health_check{job="estafette", instance="a", check="journals", severity="warning", status="failed"}'
+        values: 1x20
+    alert_rule_test:
+      - {alertname: EstafetteJournalDelayed, eval_time: 14m, exp_alerts: []}
+      - alertname: EstafetteJournalDelayed
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette}
+            exp_annotations:
+              summary: Journal reports wait for their archive.
+              runbook_url: docs/guides/monitoring.md#estafettejournaldelayed
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_held_accounts{job="estafette", instance="a", origin="operator"}'
         values: 1x20
       - series: 'estafette_held_accounts{job="estafette", instance="a", origin="detection"}'
@@ -769,17 +783,3 @@ tests:
             exp_annotations:
               summary: More than 5% of the reads from the cold tier fail on a.
               runbook_url: docs/guides/monitoring.md#estafettecoldreadsfailing
-
-  - interval: 1m
-    input_series:
-      - series: 'estafette_health_check{job="estafette", instance="a", check="journals", severity="warning", status="failed"}'
-        values: 1x20
-    alert_rule_test:
-      - {alertname: EstafetteJournalDelayed, eval_time: 14m, exp_alerts: []}
-      - alertname: EstafetteJournalDelayed
-        eval_time: 16m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: estafette}
-            exp_annotations:
-              summary: Journal reports wait for their archive.
-              runbook_url: docs/guides/monitoring.md#estafettejournaldelayed
