@@ -19,7 +19,8 @@ from test_filter import CONFIG
 from test_filter_senders import Scanner
 from test_relay import Relay
 
-pytestmark = pytest.mark.tier("full", "any_driver", "slow")
+# A longer run takes more than two minutes on an idle machine, and a planted fault may need several.
+pytestmark = [pytest.mark.tier("full", "any_driver", "slow"), pytest.mark.timeout(2400)]
 
 # Prefer a seed whose one round finds something to do for every operation.
 SHORT_SEED = 129

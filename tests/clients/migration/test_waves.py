@@ -35,7 +35,16 @@ class Meter(Relay):
         self.clients, self.peak, self.total = set(), 0, 0
         self.lock, self.opened = threading.Lock(), threading.Event()
         self.opened.set()
-        super().__init__(lambda: self.opened.wait(MOVE_SECONDS_MAX) and address)
+        self.target, self.held = address, 0
+        super().__init__(self.hold)
+
+    def hold(self):
+        with self.lock:
+            self.held += 1
+        is_opened = self.opened.wait(MOVE_SECONDS_MAX)
+        with self.lock:
+            self.held -= 1
+        return is_opened and self.target
 
     def serve(self, client):
         with client.dup() as copy:
@@ -56,8 +65,9 @@ class Meter(Relay):
             return len(self.clients) - len(closed.poll(0))
 
     def settle_at(self, count):
-        """Waits for so many open connections, and then long enough for a further one to show."""
-        wait_for(lambda: self.open() == count, f"{count} connections", MOVE_SECONDS_MAX)
+        """Waits for so many held connections, and then long enough for a further one to show."""
+        # A connection that has passed before the meter was closed will end, and another will take its place.
+        wait_for(lambda: self.open() == count and self.held == len(self.clients), f"{count} connections", MOVE_SECONDS_MAX)
         total = self.total
         time.sleep(2.5)
         assert (self.open(), self.total) == (count, total)

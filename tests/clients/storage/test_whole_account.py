@@ -288,7 +288,8 @@ def test_an_owners_export_is_complete_and_holds_no_secret(other):
     assert {"quarantine/1.eml", "files/1.eml"} <= set(files) and json.loads(files["account/sign-ins.json"])
     settings = json.loads(files["account/settings.json"])
     own = {table.split("/")[1] for table, rows in subject.rows.items() if any("AccountId" in key for key in rows)}
-    assert set(settings) == own - {"Scram", "Announcements", "FilterEntry", "Authors"} | {"Disposable"}
+    # The owner must not learn of a legal hold.
+    assert set(settings) == own - {"Scram", "Announcements", "FilterEntry", "Authors", "LegalHold"} | {"Disposable"}
     assert [policy["deny"] for policy in settings["Filter"]] == [["*@bad.test"]]
     assert [sorted(grant)[0] for grant in settings["Acl"][0]["grants"]] == ["folder", "folder", "address_book", "calendar"]
     assert all(isinstance(record, dict) for records in settings.values() for record in records)
