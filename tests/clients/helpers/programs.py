@@ -125,6 +125,7 @@ SOURCES = {name: source for names, source in {
     "rspamd": Source("rspamd"),
     "postsrsd": Source("postsrsd"),
     "prometheus promtool": Source("prometheus"),
+    "prometheus-alertmanager": Source("prometheus-alertmanager"),
     # Installing Roundcube would set up a web server, a database and timers.
     "roundcube": Source("php-intl php-mbstring php-sqlite3 php-auth-sasl php-mail-mime php-net-smtp php-masterminds-html5",
                         unpacked="roundcube-core roundcube-plugins", is_command=False),
