@@ -41,10 +41,10 @@ use std::time::{Duration, Instant};
 use token::Token;
 
 /// The number of buffers for commands. Each is provided again at once, so a few serve any number of
-/// sockets.
-const COMMAND_BUFFERS: u16 = 256;
-/// The size of a buffer for commands. The kernel fills up to 32 buffers for one socket before the
-/// driver regains control, which bounds the input that a flooding peer can leave behind.
+/// sockets: the kernel serves about 20 of them before the driver regains control. One socket can fill
+/// all buffers in that time, so their total size bounds the input that a flooding peer leaves behind.
+const COMMAND_BUFFERS: u16 = 32;
+/// The size of a buffer for commands.
 const COMMAND_BYTES: usize = 2 * 1024;
 /// The number of buffers for messages, of `BULK_BYTES` each. A buffer is given away if it is at
 /// least half full and copied otherwise, so the memory held is at most twice the received data.
