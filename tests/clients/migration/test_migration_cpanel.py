@@ -153,7 +153,9 @@ def compare(mailbox, before, after):
     mailbox.expected["Sent"] += set(mailbox.unconfirmed) & set(titles["Sent"].values())
     found = collections.Counter((name, title) for name, folder in titles.items() for title in folder.values())
     wanted = collections.Counter((name, title) for name, folder in mailbox.expected.items() for title in folder)
-    assert found == wanted, f"{mailbox.address} lacks {list(wanted - found)}, and has too much: {list(found - wanted)}"
+    # The trace fields show on which way a surplus copy has come.
+    surplus = [(uid, folders[name][3][uid][2]) for name, title in found - wanted for uid, one in titles[name].items() if one == title]
+    assert found == wanted, f"{mailbox.address} lacks {list(wanted - found)}, and has too much: {surplus}"
     assert sorted(ids.values()) == sorted(mailbox.expected["INBOX"]), mailbox.address
 
 
