@@ -153,8 +153,11 @@ def compare(mailbox, before, after):
     mailbox.expected["Sent"] += set(mailbox.unconfirmed) & set(titles["Sent"].values())
     found = collections.Counter((name, title) for name, folder in titles.items() for title in folder.values())
     wanted = collections.Counter((name, title) for name, folder in mailbox.expected.items() for title in folder)
-    # The trace fields show on which way a surplus copy has come.
-    surplus = [(uid, folders[name][3][uid][2]) for name, title in found - wanted for uid, one in titles[name].items() if one == title]
+    # The Received fields show how each surplus copy has arrived.
+    surplus = []
+    for name, title in found - wanted:
+        messages = folders[name][3]
+        surplus += [(uid, content) for uid, (_, _, content) in messages.items() if subject(content) == title]
     assert found == wanted, f"{mailbox.address} lacks {list(wanted - found)}, and has too much: {surplus}"
     assert sorted(ids.values()) == sorted(mailbox.expected["INBOX"]), mailbox.address
 
