@@ -17,6 +17,7 @@ DOVECOT = "/usr/sbin/dovecot"
 PROGRAMS = (*exim.PROGRAMS, DOVECOT, "/usr/lib/dovecot/imap", "/usr/lib/dovecot/lmtp", "/usr/lib/dovecot/pop3")
 PORTS = {"smtp": 25, "submissions": 465, "submission": 587, "imap": 143, "imaps": 993, "pop3": 110, "pop3s": 995}
 MASTER_LOGIN = re.compile(rf"Login: user=<(?P<user>.*?)>, as=<{MASTER[0]}>.* session=<(?P<session>.*?)>")
+COMMAND = re.compile(r"<(?P<session>[^<>]*)>: Debug: Command finished: (?!LOGOUT)")
 LOGOUT = re.compile(r"<(?P<session>[^<>]*)>: Info: Disconnected")
 # The log of a busy Dovecot can lack the end of a session. That was seen once in 14,000 sessions.
 UNLOGGED_ONE_IN = 5000
@@ -127,6 +128,9 @@ plain:
 DOVECOT_SETTINGS = """\
 protocols = imap pop3 lmtp
 log_path = /var/log/dovecot.log
+log_debug = event=imap_command_finished
+# A reload would otherwise cut off a delivery between the saving of its message and the reply, and Exim would repeat it.
+shutdown_clients = no
 ssl_cert = </etc/ssl/mail.pem
 ssl_key = </etc/ssl/mail.key
 auth_mechanisms = plain login
@@ -246,8 +250,7 @@ class CpanelServer:
 
     def start_dovecot(self):
         output = self.machine.path("/var/log/dovecot.output")
-        # The order of the log is that of the sessions only if Dovecot need not wait for a processor.
-        process = self.machine.start([], ["nice", "-n", "-10", DOVECOT, "-F"], {}, output)
+        process = self.machine.start([], [DOVECOT, "-F"], {}, output)
 
         def listens():
             assert process.poll() is None, output.read_text()
@@ -270,17 +273,24 @@ class CpanelServer:
         return self.dovecot_log() + exim.log(self.machine)
 
     def master_sessions(self, offset=0):
-        """Returns the number of the master user's sessions after `offset` of Dovecot's log, and the most mailboxes
-        that they had open at once. A mailbox may have a session of IMAP and one of POP3.
+        """Returns the number of the master user's sessions after `offset` of Dovecot's log, and the most IMAP sessions
+        among them that were open at once.
+
+        A session counts from its first command to the last one before LOGOUT. All IMAP processes write these lines to
+        one pipe, before they answer the next command, so their order is true. That does not hold for a login, which
+        passes another pipe, or for the end of a session, which is logged after the client has gone.
         """
-        lines = self.dovecot_log()[offset:].splitlines()
-        logins = [(number, found) for number, line in enumerate(lines) if (found := MASTER_LOGIN.search(line))]
-        ends = {found["session"]: number for number, line in enumerate(lines) if (found := LOGOUT.search(line))}
-        ended = [(number, ends[found["session"]], found["user"]) for number, found in logins if found["session"] in ends]
-        assert len(logins) - len(ended) <= len(logins) // UNLOGGED_ONE_IN, "sessions of the master user have stayed open"
+        log = self.dovecot_log()[offset:]
+        sessions = {found["session"] for found in MASTER_LOGIN.finditer(log)}
+        unended = sessions - {found["session"] for found in LOGOUT.finditer(log)}
+        assert len(unended) <= len(sessions) // UNLOGGED_ONE_IN, "sessions of the master user have stayed open"
+        commands = [found["session"] for found in COMMAND.finditer(log) if found["session"] in sessions]
+        last = {session: number for number, session in enumerate(commands)}
         peak = 0
-        sessions = []
-        for begin, end, user in ended:
-            sessions = [one for one in sessions if one[0] > begin] + [(end, user)]
-            peak = max(peak, len({user for _, user in sessions}))
-        return len(logins), peak
+        working = set()
+        for number, session in enumerate(commands):
+            working.add(session)
+            peak = max(peak, len(working))
+            if number == last[session]:
+                working.remove(session)
+        return len(sessions), peak
