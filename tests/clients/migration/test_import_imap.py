@@ -21,7 +21,7 @@ from test_import_dovecot import cli, config, create_domains
 pytestmark = [pytest.mark.tier("full", "any_driver"), needs(*PROGRAMS)]
 PASSWORD = "an old password 1"
 NAMES = "whole swap body size hosts ids rules keywords welcome-imap welcome-dovecot used crlf unopened many changed late compared acl".split()
-NAMES += ["twin-host", "twin-name", "twin-drained"]
+NAMES += ["twin-host", "twin-name", "twin-drained", "silent-copy", "silent-move"]
 
 
 class Namespaces(OldServer):
@@ -195,12 +195,13 @@ def test_a_folder_replaces_another_with_the_same_uidvalidity(cyrus, new):
         else:
             pytest.fail("Cyrus has given each folder its own UIDVALIDITY")
         # The messages have the same size and date.
+        append(client, "INBOX", text("proof"))
         append(client, a, text("gone"))
         append(client, b, text("kept"))
         account.copy()
         ok(client.delete(a)), ok(client.rename(b, a))
     account.copy()
-    assert account.bodies() == {a: {1: text("kept")}}
+    assert account.bodies() == {"INBOX": {1: text("proof")}, a: {1: text("kept")}}
     account.assert_equal()
     assert account.copy()["added"] == 0
 
@@ -232,21 +233,22 @@ def test_the_host_name_may_change_between_passes(dovecot, new):
     assert state(new, account.target) == state(dovecot, account.source)
 
 
+def replace_maildir(account, uid, subject):
+    """Gives the account one message on the old server, always with the same UIDVALIDITY."""
+    maildir = account.old.maildir(account.name)
+    shutil.rmtree(maildir, ignore_errors=True)
+    account.drop("cur/1.a:2,", text(subject))
+    (maildir / "dovecot-uidlist").write_text(f"3 V7 N{uid + 1}\n{uid} :1.a\n")
+    os.chown(maildir / "dovecot-uidlist", USER.pw_uid, USER.pw_gid)
+
+
 @pytest.mark.parametrize("case", ["host", "name", "drained"])
 def test_another_server_with_the_same_login_and_uidvalidity_expunges_nothing(dovecot, new, case):
     """The second server has another host name, has taken the name of the first, or has none of its UIDs."""
     account = Account(dovecot, new, f"twin-{case}")
-
-    def fill(uid, subject):
-        shutil.rmtree(dovecot.maildir(account.name), ignore_errors=True)
-        account.drop("cur/1.a:2,", text(subject))
-        uids = dovecot.maildir(account.name) / "dovecot-uidlist"
-        uids.write_text(f"3 V7 N{uid + 1}\n{uid} :1.a\n")
-        os.chown(uids, USER.pw_uid, USER.pw_gid)
-
-    fill(1, "first")
+    replace_maildir(account, 1, "first")
     account.copy()
-    fill(5 if case == "drained" else 1, "of the second server")
+    replace_maildir(account, 5 if case == "drained" else 1, "of the second server")
     host = None if case == "name" else ["--host", "localhost", *dovecot.host()[2:]]
     assert "may be another one" in account.copy(host=host, status=1)["error"]
     assert account.bodies() == {"INBOX": {1: text("first")}}
@@ -257,11 +259,30 @@ def test_another_server_with_the_same_login_and_uidvalidity_expunges_nothing(dov
         "First": [text("first")], "INBOX": [text("of the second server")]}
 
 
-def test_folders_that_are_shared_there_are_named(cyrus, new):
-    account = Account(cyrus, new, "acl")
+@pytest.mark.parametrize("way", ["copy", "move"])
+def test_a_server_that_has_none_of_the_copied_messages_expunges_nothing(dovecot, new, way):
+    """No UID contradicts the second server. The import finds it under the same name, and the move under another."""
+    account = Account(dovecot, new, f"silent-{way}", migrates=True)
+    replace_maildir(account, 1, "first")
+    account.drop(".Work/cur/2.a:2,", text("work"))
+    account.copy(host=["--host", "localhost", *dovecot.host()[2:]] if way == "move" else None)
+    replace_maildir(account, 5, "of the second server")
+    # Later passes find messages of the second server, and so take it for proven.
+    if way == "copy":
+        account.copy()
+    getattr(account, way)()
+    assert account.bodies() == {
+        "Before import": {1: text("first")}, "Before import/Work": {1: text("work")}, "INBOX": {5: text("of the second server")}}
+
+
+def test_the_rights_on_shared_folders_are_reported_as_left_out(cyrus, new):
+    account = Account(cyrus, new, "acl", migrates=True)
     with account.there() as client:
         ok(client.create("Team")), ok(client.create("Own")), ok(client.setacl("Team", "whole", "lr"))
-    assert [note.split(": ")[-1] for note in account.copy()["notes"] if "are shared" in note] == ["Team"]
+    job, row = account.copy(status=1), account.move(status=1)
+    assert (job["state"], row["phase"]) == ("done", "moved")
+    for notes in (job["notes"], row["notes"]):
+        assert [note.split(": ")[-1] for note in notes if note.startswith("left out:")] == ["Team"]
 
 
 def test_a_file_with_crlf_in_courier_shows_its_text(courier, new):
@@ -294,8 +315,9 @@ def test_folders_are_excluded_and_mapped(dovecot, new):
             append(client, name, text(name))
         append(client, "Sent", text("Sent"))
     rules = ["--exclude", "Lists", "--exclude", "T*1", "--map", "Work.2024=Past/Year", "--map", "Outgoing=Sent"]
-    left_out, unused = account.copy(*rules, "--exclude", "Typo")["notes"]
-    assert left_out.endswith(": Lists/a, Tmp1, Virtual/All") and unused.endswith(": Typo")
+    omitted, unused, unasked = account.copy(*rules, "--exclude", "Typo", status=1)["notes"]
+    assert omitted.endswith(": Lists/a, Tmp1, Virtual/All") and unused.endswith(": Typo")
+    assert unasked.startswith("left out:") and unasked.endswith(": Virtual/All")
     def counts():
         return {name: len(messages) for name, messages in account.bodies().items()}
     expected = {"Lists2": 1, "Past/Year/May": 1, "Sent": 2}

@@ -108,6 +108,20 @@ def test_the_master_user_ends_with_the_last_domain(server):
     assert old.refused("show") == "unknown-old-server"
 
 
+@pytest.mark.parametrize("way", ["remove", "purge"])
+def test_the_master_user_ends_when_the_last_domain_leaves(server, way):
+    domains = [Moving(server, "preparing") for _ in range(2)]
+    old = Shared(server, "--host", "old.test", *WITH_MASTER, input=SECRET)
+    old.add(*domains)
+    for domain in domains:
+        assert old("show")["server"]["master"] == "m"
+        if way == "remove":
+            old("remove-domain", domain.name)
+        else:
+            delete(server, "domain", domain.name, "--purge")
+    assert old("show")["server"]["master"] is None
+
+
 def test_the_master_user_opens_no_mailbox_of_a_live_domain(server):
     """Such a domain has forgotten its old login names, and a collection may still be waiting for its place."""
     first, second = Moving(server), Moving(server)
@@ -201,7 +215,7 @@ def test_a_domain_returns_to_its_server_but_takes_it_into_no_image(new_server, s
     delete(server, "domain", domain.name, "--purge")
     assert old.states() == {}
     repository(server, "restore", "--domain", domain.name)
-    assert domain("status")["server"] == settings and old.states() == {domain.name: "migrating"}
+    assert domain("status")["server"] == settings | {"master": None} and old.states() == {domain.name: "migrating"}
 
     delete(server, "domain", domain.name, "--purge")
     old("delete")

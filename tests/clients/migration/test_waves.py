@@ -20,6 +20,7 @@ from nodes import Cluster
 from old_provider import PROGRAMS, OldProvider
 from old_server import MASTER, append
 from test_import_dovecot import cli, create_domains
+from test_import_imap import Namespaces
 
 pytestmark = [pytest.mark.tier("full", "any_driver"), needs(*PROGRAMS)]
 DOMAINS = [f"customer{number}.test" for number in range(8)]
@@ -127,8 +128,9 @@ class Site:
 
 
 @pytest.fixture
-def site():
-    with OldProvider(" ".join(DOMAINS), dict.fromkeys(ADDRESSES, "the old secret")) as old:
+def site(request):
+    kind = getattr(request, "param", OldProvider)
+    with kind(" ".join(DOMAINS), dict.fromkeys(ADDRESSES, "the old secret")) as old:
         made = Site(old)
         yield made
         made.meter.opened.set()
@@ -200,6 +202,22 @@ def test_a_pause_outlasts_a_restart_and_the_waves_continue_after_another(site, n
         new.start()
         assert json.loads(waiting.communicate(timeout=MOVE_SECONDS_MAX)[0])["counts"]["moved"] == ACCOUNTS
         assert waiting.returncode == 0
+    site.finish()
+
+
+class TwoNamespaces(Namespaces, OldProvider):
+    """A provider whose accounts also have the namespace `Virtual.`."""
+
+
+@pytest.mark.parametrize("site", [TwoNamespaces], indirect=True)
+def test_a_move_that_leaves_a_folder_out_says_so(site, new):
+    with mail.imap(site.old, site.old.account(ADDRESSES[0])) as client:
+        assert client.create("Virtual.Notes")[0] == "OK"
+    site.prepare(new)
+    site.run("proxy")
+    done = new.command("old-server", "move", "old", "--force", "--wait", check=False)
+    assert done.returncode == 1 and "Virtual/Notes" in done.stdout and "all accounts have moved" in done.stderr, done
+    assert site.attention() == {ADDRESSES[0]: "left-out"}
     site.finish()
 
 

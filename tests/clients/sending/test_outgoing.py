@@ -220,6 +220,27 @@ def test_scheduled_mail_is_shown_and_purged(server, ann):
 
 
 @pytest.mark.tier("full", "three_nodes", "any_driver")
+def test_a_cut_off_stops_the_mail_that_was_scheduled_before_it(server, relay, ann):
+    own = ann["address"]
+    early, late = strangers(2)
+
+    def schedule(client, to, seconds):
+        email = client.draft(own, to, to)
+        return email, client.submit(email, envelope=held(own, to, seconds))["id"]
+
+    email, submission = schedule(Jmap(server, ann), early, 8)
+    password = "another long passphrase 7"
+    console(server, "PUT", f"/accounts/{own}/password", {"password": password})
+    await_directory(server)
+    owner = Jmap(server, ann | {"password": password})
+    schedule(owner, late, 2)
+    mail.wait_for(lambda: late in reached(relay), "the owner's later message")
+    mail.wait_for(lambda: owner.get("EmailSubmission", submission)["deliveryStatus"][early]["delivered"] == "no", "the failure")
+    assert early not in reached(relay)
+    assert owner.subjects() == ["Your message was not sent"] and owner.get("Email", email)["subject"] == early
+
+
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 @pytest.mark.parametrize("scope", ["domain", "customer"])
 def test_a_limit_covers_subdomains_and_the_domains_of_a_customer(server, scope):
     admin, node = new_domain(server), server.nodes[0]

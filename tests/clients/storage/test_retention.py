@@ -166,6 +166,24 @@ def test_the_nearest_level_decides_and_a_hold_stops_all(node, clock):
 
 
 @needs("gcc")
+def test_the_days_of_inherited_rules_begin_at_a_move_that_changes_them(node, clock):
+    lax, strict = Tenant(node), Tenant(node)
+    newcomer, insider = lax.ann, strict.ann
+    console(node, "POST", "/domains", {"name": f"second-{strict.name}", "customer": strict.name})
+    for account in newcomer, insider:
+        fill(node, account, "INBOX", "Trash")
+    put(node, f"/customers/{strict.name}", rule("all", 10))
+    put(node, home(newcomer), rule("trash", 12))
+    let_pass(node, clock, 9)
+    cli(node, "account", "move", newcomer["username"], f"newcomer@{strict.name}")
+    cli(node, "account", "move", insider["username"], f"insider@second-{strict.name}")
+    let_pass(node, clock, 18)
+    assert (filled_folders(node, newcomer), filled_folders(node, insider)) == ({"INBOX"}, set())
+    let_pass(node, clock, 19 + 2 * HOUR)
+    assert filled_folders(node, newcomer) == set()
+
+
+@needs("gcc")
 def test_the_command_shows_the_effect_and_needs_a_confirmation(node, clock):
     tenant = Tenant(node)
     fill(node, tenant.ann, "Trash", "Trash/Old", "INBOX")

@@ -4,7 +4,7 @@
 
 use crate::account::AccountArgument;
 use crate::client::Client;
-use crate::import::{FOLDERS, bar, read_text};
+use crate::import::{FOLDERS, bar, omissions, read_text};
 use crate::old_server::check::print_findings;
 use crate::old_server::settings::{ServerSettings, cells_of};
 use crate::output::{Column, joined, optional, timestamp, yes_no};
@@ -388,7 +388,11 @@ impl Start {
         let mut failed = rows.iter().filter(|row| row.error.is_some()).count();
         if self.wait && failed < rows.len() {
             let ended = wait(client, &rows)?;
-            failed += ended.iter().filter(|one| one.phase != wire::MigrationPhase::Moved).count();
+            for one in &ended {
+                let left_out: Vec<_> = omissions(&one.notes).collect();
+                failed += usize::from(one.phase != wire::MigrationPhase::Moved || !left_out.is_empty());
+                refusals.extend(left_out.iter().map(|note| format!("\n{}: {note}", one.address)));
+            }
             context.output.list(&ended, &MOVES)?;
             refusals.extend(
                 rows.iter()

@@ -63,7 +63,9 @@ impl RetentionService {
                 }
             }
         }
-        Policy { levels, junk_ms, quarantine_ms }
+        let inherited_ms =
+            directory.peek_account(account).and_then(|one| one.retention_since_ms).unwrap_or(0);
+        Policy { levels, junk_ms, quarantine_ms, inherited_ms }
     }
 
     fn is_held(&self, account: AccountId) -> bool {

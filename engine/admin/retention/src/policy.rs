@@ -20,6 +20,8 @@ pub struct Policy {
     pub(crate) junk_ms: u64,
     /// The spam filter's time for the quarantine, in ms.
     pub(crate) quarantine_ms: u64,
+    /// When the account came under the rules that it inherits, in ms since 1970; 0 unless it has moved.
+    pub(crate) inherited_ms: u64,
 }
 
 /// A folder whose mail is deleted after a time.
@@ -33,6 +35,8 @@ pub struct CoveredFolder {
     pub keep_ms: u64,
     /// The place where that time is set.
     pub source: RetentionSource,
+    /// The earliest moment from which that time counts, in ms since 1970.
+    since_ms: u64,
 }
 
 impl CoveredFolder {
@@ -43,6 +47,10 @@ impl CoveredFolder {
 
     /// Finds up to `limit` messages whose time has passed. `rows` must be a snapshot.
     pub(crate) fn overdue(&self, rows: &impl Read, now_ms: u64, limit: usize) -> Result<Overdue, Error> {
+        let first_due_ms = self.since_ms.saturating_add(self.keep_ms);
+        if now_ms < first_due_ms {
+            return Ok(Overdue { next_ms: Some(first_due_ms), ..Overdue::default() });
+        }
         match read::mailbox(rows, self.at)? {
             Some(row) => Overdue::find(rows, self.at, &row, self.keep_ms, now_ms, limit),
             None => Ok(Overdue::default()),
@@ -107,7 +115,9 @@ impl Policy {
         let covered = names.iter().filter_map(|(name, row)| {
             let at = at.mailbox(row.mailbox?);
             let (keep_ms, source) = self.time_of(&names, name)?;
-            Some(CoveredFolder { at, name: name.clone(), keep_ms, source })
+            let is_inherited = source != RetentionSource::Account && !name.is_hidden();
+            let since_ms = if is_inherited { self.inherited_ms } else { 0 };
+            Some(CoveredFolder { at, name: name.clone(), keep_ms, source, since_ms })
         });
         Ok(covered.collect())
     }
@@ -148,7 +158,12 @@ mod tests {
         let names = [("Bin", SpecialUse::Trash), ("Junk", SpecialUse::Junk)].map(|(name, special_use)| {
             (MailboxName::parse(name).unwrap(), NameRow { mailbox: None, special_use: Some(special_use) })
         });
-        let policy = Policy { levels: levels.to_vec(), junk_ms: 30 * DAY_MS, quarantine_ms: 20 * DAY_MS };
+        let policy = Policy {
+            levels: levels.to_vec(),
+            junk_ms: 30 * DAY_MS,
+            quarantine_ms: 20 * DAY_MS,
+            inherited_ms: 0,
+        };
         let time = policy.time_of(&names, &MailboxName::stored(name).unwrap());
         time.map(|(keep_ms, source)| (keep_ms / DAY_MS, source))
     }

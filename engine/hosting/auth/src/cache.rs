@@ -287,6 +287,7 @@ mod tests {
             password_ms: 0,
             cut_off: None,
             shared_kind: None,
+            retention_since_ms: None,
         };
         Login { account: Arc::new(account), block: None }
     }

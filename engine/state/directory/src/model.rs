@@ -237,6 +237,9 @@ pub struct Account {
     #[n(16)] pub cut_off: Option<crate::CutOff>,
     /// The kind of an account without a login; `None` for a person. Readers use [`Account::kind`].
     #[n(17)] pub shared_kind: Option<crate::AccountKind>,
+    /// When a move to another domain last changed the retention rules that it inherits, in log time.
+    /// Their days count from then at the earliest.
+    #[n(18)] pub retention_since_ms: Option<u64>,
 }
 
 impl Account {

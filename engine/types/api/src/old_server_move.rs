@@ -85,6 +85,8 @@ pub enum AttentionReason {
     CollectionFailed,
     /// It has moved, but only the old server can check its password.
     AwaitsPassword,
+    /// It has moved without the folders of another namespace, or without the rights on its own.
+    LeftOut,
 }
 
 /// An account that needs the attention of an operator.

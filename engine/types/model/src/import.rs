@@ -104,6 +104,10 @@ impl FolderRules {
     }
 }
 
+/// The start of each note of a copy by IMAP that names something which was left out unasked. Such a copy
+/// has succeeded, but is incomplete. Notes are stored, so this text must not change.
+pub const LEFT_OUT_NOTE: &str = "left out: ";
+
 /// The progress in one folder.
 #[rustfmt::skip]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Encode, Decode)]

@@ -163,15 +163,20 @@ fn explain(obstacle: Obstacle) -> (Reason, &'static str) {
             "wait for a login, set a password with `estafette account password`, or finish with \
              --without-passwords",
         ),
+        Obstacle::LeftOut => (
+            Reason::LeftOut,
+            "share the folders again, and copy those of other namespaces with `estafette import imap`",
+        ),
     }
 }
 
-/// The error of a move, or else the first difference or error of a folder.
+/// The error of a move, or else the first difference, error of a folder or omission.
 fn detail(row: &AccountMigration) -> Option<String> {
     let mut folders = row.progress.folders.iter();
     let difference = || row.differences.first().map(ToString::to_string);
     let of_folder = || folders.find_map(|one| Some(format!("{}: {}", one.name, one.error.as_ref()?)));
-    row.progress.error.clone().or_else(difference).or_else(of_folder)
+    let omission = || row.progress.omission().cloned();
+    row.progress.error.clone().or_else(difference).or_else(of_folder).or_else(omission)
 }
 
 fn attention(directory: &Directory, domain: &HostedDomain, standing: Standing) -> Option<wire::Attention> {

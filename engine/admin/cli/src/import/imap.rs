@@ -81,7 +81,7 @@ pub struct ImapArguments {
     /// Only try the logins, of at most 50 accounts
     #[arg(long)]
     test: bool,
-    /// Wait until the jobs have ended; the exit status is 1 if one has an error
+    /// Wait until the jobs have ended; the exit status is 1 if one has an error, or has left something out
     #[arg(long, conflicts_with = "test")]
     wait: bool,
 }
@@ -133,6 +133,11 @@ pub(crate) const FOLDERS: [Column<wire::FolderProgress>; 4] = [
 
 fn jobs(client: &mut Client, domain: Option<String>) -> Result<Vec<wire::ImapImport>, CliError> {
     Ok(client.query(&op::ListImapImports {}, &wire::ImapImportQuery { domain })?.items)
+}
+
+/// The notes of a copy that name what it has left out unasked.
+pub(crate) fn omissions<'a>(notes: impl IntoIterator<Item = &'a String>) -> impl Iterator<Item = &'a String> {
+    notes.into_iter().filter(|note| note.starts_with(wire::LEFT_OUT_NOTE))
 }
 
 /// Prints jobs with their notes.
@@ -199,7 +204,8 @@ impl ImapArguments {
         let all = rows.len();
         if self.wait && failed == 0 {
             let ended = wait(&mut client, rows)?;
-            failed = all - ended.iter().filter(|job| job.state == wire::ImapImportState::Done).count();
+            let done = ended.iter().filter(|job| job.state == wire::ImapImportState::Done);
+            failed = all - done.filter(|job| omissions(&job.notes).next().is_none()).count();
             show(context, &ended)?;
         } else {
             context.output.list(&rows, &STARTS)?;

@@ -26,7 +26,7 @@ mod tables;
 pub(crate) use imap::FOLDERS;
 pub(crate) use tables::read_text;
 
-pub(crate) use imap::FolderArguments;
+pub(crate) use imap::{FolderArguments, omissions};
 
 use super::client::Client;
 use super::{CliError, Context};

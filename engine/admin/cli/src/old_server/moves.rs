@@ -3,6 +3,7 @@
 //! The work is done by the server, so interrupting a command that waits changes nothing.
 
 use crate::client::Client;
+use crate::import::omissions;
 use crate::output::{Column, joined, optional, timestamp};
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
@@ -82,7 +83,7 @@ pub struct Start {
     /// Start without the check, and so against its findings
     #[arg(long)]
     force: bool,
-    /// Show the progress until the waves have ended; the exit status is 1 if an account has not moved
+    /// Show the progress until the waves have ended; the exit status is 1 if an account has not moved whole
     #[arg(long)]
     wait: bool,
 }
@@ -258,13 +259,17 @@ impl Start {
         }
         let progress = wait(context, client, progress, describe_waves)?;
         print_progress(context, client, &progress)?;
-        match moved_of_all(&progress) {
-            (moved, all) if moved < all => {
-                Err(incomplete(format!("{} of {all} accounts have not moved", all - moved)))
-            }
-            _ => context.output.line(&format!(
-                "when neither server has mail for these domains in its queue, run `estafette old-server finish {server}`"
-            )),
+        let (moved, all) = moved_of_all(&progress);
+        if moved < all {
+            return Err(incomplete(format!("{} of {all} accounts have not moved", all - moved)));
+        }
+        context.output.line(&format!(
+            "when neither server has mail for these domains in its queue, run `estafette old-server finish {server}`"
+        ))?;
+        let attention = client.list(&op::ListOldServerAttention { server }, Default::default())?;
+        match omissions(attention.iter().filter_map(|one| one.detail.as_ref())).count() {
+            0 => Ok(()),
+            count => Err(incomplete(format!("all accounts have moved, but {count} lack folders or rights"))),
         }
     }
 }

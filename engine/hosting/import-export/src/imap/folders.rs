@@ -53,6 +53,8 @@ pub(crate) struct Survey {
     pub(crate) folders: Vec<Folder>,
     /// The folders that are excluded or in another namespace. Only INBOX has its counters.
     pub(crate) omitted: Vec<Folder>,
+    /// The shown names of the omitted folders that no rule excludes, and that are not another user's.
+    pub(crate) overlooked: Vec<String>,
     /// The separator and the prefix of the namespace of INBOX.
     pub(crate) naming: FolderNaming,
     /// The names in the rules that match nothing.
@@ -67,12 +69,24 @@ struct Name {
     special_use: Option<SpecialUse>,
 }
 
+/// What the rules make of a folder.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Choice {
+    Copied,
+    /// A rule excludes it, or it belongs to another user.
+    Excluded,
+    /// It is in a namespace that no rule names.
+    Overlooked,
+}
+
 /// The responses that describe the folders.
 #[derive(Default)]
 struct Listing {
     /// The prefix of the namespace of INBOX, and those of all namespaces (RFC 2342).
     personal: String,
     prefixes: Vec<String>,
+    /// The prefixes of the namespaces of other users, whose folders are copied with their own accounts.
+    other_users: Vec<String>,
     names: BTreeMap<Bytes, Name>,
     /// `None` in IMAP4rev2, which has no `LSUB`.
     subscribed: Option<BTreeSet<Bytes>>,
@@ -151,10 +165,16 @@ impl Listing {
         let usual = personal.iter().find(|prefix| prefix.is_empty() || prefix.starts_with("INBOX"));
         self.personal = usual.or(personal.first()).cloned().unwrap_or_default();
         self.prefixes = kinds.iter().flat_map(prefixes).take(NAMESPACES_MAX).collect();
+        self.other_users = kinds.get(1).into_iter().flat_map(prefixes).take(NAMESPACES_MAX).collect();
     }
 
     /// Returns the path of a folder here, and whether it is copied. Adds the rules that match to `used`.
-    fn place<'r>(&self, name: &Name, rules: &'r FolderRules, used: &mut BTreeSet<&'r str>) -> (String, bool) {
+    fn place<'r>(
+        &self,
+        name: &Name,
+        rules: &'r FolderRules,
+        used: &mut BTreeSet<&'r str>,
+    ) -> (String, Choice) {
         let text = decode(&name.raw);
         let separator = name.separator.map(String::from).unwrap_or_default();
         let path = path_of(&text, name.separator, &self.personal);
@@ -164,23 +184,29 @@ impl Listing {
         let bare = prefix.strip_suffix(separator.as_str()).unwrap_or(prefix);
         let requested = rules.namespaces.iter().find(|one| *one == prefix || *one == bare);
         used.extend(requested.map(String::as_str));
-        let mut is_copied =
-            *prefix == self.personal || requested.is_some() || text.eq_ignore_ascii_case("INBOX");
+        let is_wanted = *prefix == self.personal || requested.is_some() || text.eq_ignore_ascii_case("INBOX");
+        let mut choice = if is_wanted {
+            Choice::Copied
+        } else if self.other_users.contains(prefix) {
+            Choice::Excluded
+        } else {
+            Choice::Overlooked
+        };
         let forms = |rule: &str| [rule.to_owned(), path_of(rule, name.separator, &self.personal)];
         for rule in &rules.exclude {
             if forms(rule).iter().any(|one| matches(one, &path) || matches(&format!("{one}/*"), &path)) {
                 used.insert(rule.as_str());
-                is_copied = false;
+                choice = Choice::Excluded;
             }
         }
-        for rule in rules.map.iter().filter(|_| is_copied) {
+        for rule in rules.map.iter().filter(|_| choice == Choice::Copied) {
             let mut rests = forms(&rule.from).into_iter().filter_map(|from| path.strip_prefix(from.as_str()));
             if let Some(rest) = rests.find(|rest| rest.is_empty() || rest.starts_with('/')) {
                 used.insert(rule.from.as_str());
-                return (format!("{}{rest}", rule.to), true);
+                return (format!("{}{rest}", rule.to), choice);
             }
         }
-        (path, is_copied)
+        (path, choice)
     }
 
     fn survey(&self, rules: &FolderRules) -> Survey {
@@ -188,15 +214,19 @@ impl Listing {
         let mut used = BTreeSet::new();
         let needs_select = COURIER_PREFIXES.iter().all(|one| self.prefixes.iter().any(|has| has == one));
         for name in self.names.values().filter(|name| name.is_selectable) {
-            let (path, is_copied) = self.place(name, rules, &mut used);
+            let (path, choice) = self.place(name, rules, &mut used);
             let is_inbox = name.raw.eq_ignore_ascii_case(b"INBOX");
             if let Some(separator) = name.separator.filter(|_| is_inbox) {
                 survey.naming = FolderNaming::new(separator, &self.personal).unwrap_or_default();
             }
-            let list = if is_copied { &mut survey.folders } else { &mut survey.omitted };
+            let shown: String = path.replace(char::is_control, "?").chars().take(SHOWN_MAX_CHARS).collect();
+            if choice == Choice::Overlooked {
+                survey.overlooked.push(shown.clone());
+            }
+            let list = if choice == Choice::Copied { &mut survey.folders } else { &mut survey.omitted };
             list.push(Folder {
                 raw: name.raw.clone(),
-                shown: path.replace(char::is_control, "?").chars().take(SHOWN_MAX_CHARS).collect(),
+                shown,
                 name: MailboxName::parse(&path).map_err(|error| format!("{error}; rename or map the folder")),
                 status: Err("the old server has sent no UIDVALIDITY or UIDNEXT".to_owned()),
                 special_use: name.special_use,

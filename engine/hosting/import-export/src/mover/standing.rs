@@ -29,6 +29,8 @@ pub enum Obstacle {
     CollectionFailed,
     /// It has moved, but only the old server can check its password.
     AwaitsPassword,
+    /// It has moved without the folders of another namespace, or without the rights on its own.
+    LeftOut,
 }
 
 impl Obstacle {
@@ -81,7 +83,10 @@ fn after_move(directory: &Directory, id: AccountId, row: &AccountMigration) -> O
         return Some(Obstacle::CollectionFailed);
     }
     let account = directory.peek_account(id)?;
-    directory.awaits_password(&account).then_some(Obstacle::AwaitsPassword)
+    if directory.awaits_password(&account) {
+        return Some(Obstacle::AwaitsPassword);
+    }
+    row.progress.omission().map(|_| Obstacle::LeftOut)
 }
 
 /// The obstacle of an account that is unmoved, or has failed.

@@ -57,6 +57,13 @@ impl Pass<'_> {
             is_found = true;
             session.count(&mut survey.omitted).await?;
             self.transfer.importer.require_unmoved(self.transfer.account).await?;
+            if likeness.is_eq() {
+                // Only the UIDVALIDITY speaks for this import, and the pass would sweep what it takes over.
+                let has_heir = |one: &&SourceFolder| {
+                    namesake(one, &survey.folders).is_some_and(|folder| has_uids_of(one, folder))
+                };
+                self.set_aside(&folders.iter().copied().filter(has_heir).collect::<Vec<_>>()).await?;
+            }
             for earlier in folders {
                 let heir = namesake(earlier, &survey.folders);
                 let is_left_out = heir.is_some_and(|folder| folder.status.is_err())

@@ -1,7 +1,7 @@
 //! One pass over all folders of an account on the old server.
 //!
-//! Nothing is expunged on the evidence of an incomplete listing, or because a folder is left out. An
-//! error in one folder does not stop the others.
+//! Nothing is expunged on the evidence of an incomplete listing, because a folder is left out, or for a
+//! server that has none of the copied messages. An error in one folder does not stop the others.
 
 mod folder;
 mod inherit;
@@ -15,6 +15,7 @@ use estafette_mailbox::{
     AccountView, Mirror, MirrorKey, MirrorStep, Mirrored, MirroredFolder, Refusal, read,
 };
 use estafette_mailstore::Error as StoreError;
+use estafette_model::LEFT_OUT_NOTE;
 use estafette_types::{AccountId, FolderNaming};
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
@@ -316,7 +317,7 @@ impl Pass<'_> {
             return Ok(survey.folders);
         }
         let all = steps::source_folders(&self.transfer.importer.mail, self.transfer.account).await?;
-        self.recognize(session, &all, &survey.folders).await?;
+        self.recognize(session, &all, &mut survey).await?;
         let has_inherited = self.inherit(session, &all, &mut survey).await?;
         let shared = session.shared(&survey.folders).await?;
         session.prepare(survey.folders.first()).await;
@@ -326,12 +327,14 @@ impl Pass<'_> {
                 self.step(key, 0, MirrorStep::Remove).await?;
             }
         }
-        let Survey { folders, omitted, naming, unused } = survey;
+        let Survey { folders, omitted, overlooked, naming, unused } = survey;
         let names: Vec<String> = omitted.into_iter().map(|folder| folder.shown).collect();
+        let left_out = |text, names| Some(format!("{LEFT_OUT_NOTE}{}", note_of(text, names)?));
         let notes = [
-            note_of("these folders are excluded or in another namespace, and were left out", &names),
+            note_of("these folders are excluded or in another namespace", &names),
             note_of("no folder matches", &unused),
-            note_of("these folders are shared on the old server, and their rights were not copied", &shared),
+            left_out("the folders of another namespace, which need --namespace or --exclude", &overlooked),
+            left_out("the rights on these folders, which are shared on the old server", &shared),
             self.adopt(naming, has_inherited).await?,
         ];
         self.progress.lock().notes = notes.into_iter().flatten().collect();

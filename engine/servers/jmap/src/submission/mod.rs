@@ -10,6 +10,8 @@
 //!
 //! A submission from before a restore is held, because it may have been sent or cancelled after the backup.
 //!
+//! A submission names the credential that has made it, and fails if that is revoked before its time.
+//!
 //! A guest's submission is stored in the shared account, and is sent as the guest's own mail.
 
 mod redirect;
@@ -26,6 +28,7 @@ pub(crate) use send::set_error;
 use crate::context::{Context, decode_record, encode_record};
 use crate::error::{OrFail, unavailable};
 use crate::methods::{all_changes_since, touched};
+use estafette_directory::Issuer;
 use estafette_jmap::submission::Envelope;
 use estafette_jmap::{
     Comparator, Error, Fields, Filter, Get, Id, Object, QueryChanges, Set, SetResponse, Window, object,
@@ -87,6 +90,12 @@ struct Record {
     /// The ID of the guest that has made it; `None` for the owner of the account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     guest: Option<u64>,
+    /// The generation of the sender's account in which it was made; `None` for the first one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    generation: Option<NonZeroU64>,
+    /// The ID of the API token that has made it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    token: Option<u32>,
     /// Whether the account has another epoch now.
     #[serde(skip)]
     is_restored: bool,
@@ -103,6 +112,12 @@ impl Record {
     /// The account whose limits and holds apply, and that the message log names.
     fn sender(&self, context: &Context) -> AccountId {
         self.guest.map_or(context.at.account, AccountId)
+    }
+
+    /// The credential that has made the submission.
+    fn issuer(&self, context: &Context) -> Issuer {
+        let generation = self.generation.map_or(0, NonZeroU64::get);
+        Issuer { account: self.sender(context), generation, token: self.token }
     }
 
     /// A guest that does not read all mail sees only its own submissions.

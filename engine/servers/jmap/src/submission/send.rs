@@ -7,6 +7,7 @@ use crate::context::Context;
 use crate::error::{OrFail, unavailable};
 use crate::{identity, random};
 use estafette_delivery::generated::{Part, language, translate};
+use estafette_directory::Origin;
 use estafette_jmap::email::{chunks, header_block};
 use estafette_jmap::submission::{Envelope, addresses_in, ignore_server_set};
 use estafette_jmap::{Capability, Error, Fields, Id, Object};
@@ -17,6 +18,7 @@ use estafette_mailstore::{ImportedMessage, MailStore};
 use estafette_smtp_server::{Rejected, StoredMessage, refusal_of_repeated};
 use estafette_storage::{NewBlob, now_ms};
 use estafette_types::{AccountId, Address, BodyType, EmailId};
+use std::num::NonZeroU64;
 use std::sync::Arc;
 
 /// How long a claim lasts, in ms. It is also the interval between attempts.
@@ -29,6 +31,9 @@ const RECORD_MARGIN_BYTES: usize = 4096;
 const RECIPIENT_RESPONSE_BYTES: usize = 2048;
 /// The reply for the message of a guest that lacks the right `p`.
 const NO_MEMBER_REPLY: &str = "550 5.7.1 The sender may no longer send for this account";
+/// The reply for a message that an intruder may have scheduled.
+const CUT_OFF_REPLY: &str =
+    "550 5.7.1 The password or token that scheduled this message was revoked; send it again if it is yours";
 
 fn claim(queue_id: Option<[u8; 16]>) -> Result<Stage, Error> {
     let now_ms = now_ms();
@@ -121,6 +126,27 @@ fn obstacle(context: &Context, sender: AccountId) -> Result<Option<&'static str>
     Ok(is_held.then_some("451 4.7.1 The outgoing mail of this account is on hold"))
 }
 
+/// The SMTP reply that keeps a stored submission from leaving now.
+fn obstacle_when_due(context: &Context, record: &Record) -> Result<Option<&'static str>, Error> {
+    // This node may not know yet of a cut-off, or of the login that has followed one.
+    context.directory_barrier()?;
+    let found = obstacle(context, record.sender(context))?;
+    let is_revoked = !context.mail().directory().read().is_current_issuer(&record.issuer(context));
+    Ok(found.or(is_revoked.then_some(CUT_OFF_REPLY)))
+}
+
+/// The generation and the token of the user's login. A request can outlast a cut-off, so the generation
+/// of the account counts only beside a token, which the cut-off deletes.
+fn credential(context: &Context) -> (u64, Option<u32>) {
+    let token = match context.user.origin {
+        Some(Origin::Login(_, generation)) => return (generation, None),
+        Some(Origin::Token(_, id) | Origin::DomainToken(_, id)) => id,
+        _ => None,
+    };
+    let directory = context.mail().directory().read();
+    (directory.account(context.user.account).map_or(0, |account| account.generation()), token)
+}
+
 /// Checks the properties of a new submission.
 fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
     let view = context.view()?;
@@ -171,6 +197,7 @@ fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
     envelope.to_smtp()?;
     let now_ms = now_ms();
     let send_ms = envelope.release_ms(now_ms)?;
+    let (generation, token) = credential(context);
     Ok(Record {
         identity: identity_id,
         email: email.id.0,
@@ -183,6 +210,8 @@ fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
         epoch_ms: super::epoch(&view),
         redirect,
         guest: context.rights.is_some().then_some(context.user.account.0),
+        generation: NonZeroU64::new(generation),
+        token,
         is_restored: false,
         blob: Some(HeldBlob { hash: email.blob, size: email.size }),
     })
@@ -365,7 +394,7 @@ fn send_one(context: &mut Context, id: u64) -> Result<(), Error> {
     let Stage::Sending { queue_id, .. } = record.stage else { return Ok(()) };
     let confirmed_ms = context.jmap.mail.peers().confirmed_time_ms();
     let is_last = confirmed_ms.is_some_and(|now_ms| now_ms > record.send_ms.saturating_add(RETRY_MAX_MS));
-    let reason = match obstacle(context, record.sender(context))? {
+    let reason = match obstacle_when_due(context, &record)? {
         Some(reply) if is_last || reply.starts_with('5') => reply.to_owned(),
         Some(_) => return Ok(()),
         None => match submit(context, &record) {

@@ -65,6 +65,13 @@ pub struct ImapProgress {
     #[cbor(n(7), default)] pub notes: Vec<String>,
 }
 
+impl ImapProgress {
+    /// The first note about something that was left out unasked.
+    pub fn omission(&self) -> Option<&String> {
+        self.notes.iter().find(|note| note.starts_with(estafette_model::LEFT_OUT_NOTE))
+    }
+}
+
 /// A job.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]

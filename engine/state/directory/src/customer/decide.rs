@@ -151,6 +151,7 @@ impl Draft<'_> {
     /// Removes the remaining records of a domain, and a customer that existed only for it.
     pub(crate) fn purge_domain(&mut self, domain: &HostedDomain) {
         let directory = self.directory;
+        self.retire_shared_server(domain);
         self.purge(Owner::Domain(domain.id));
         if directory.customer(domain.customer).is_some_and(|customer| customer.automatic)
             && directory.kept_domains(domain.customer).all(|other| other.id == domain.id)

@@ -3,8 +3,8 @@
 //! Invariant: only a proven domain captures mail, and only an operator sends the mail of a live domain away.
 
 use super::{
-    AccountMigration, DomainState, Membership, MigrationChange, MigrationPhase, MigrationRefusal, OldServer,
-    OldServerId, OldService, retired_in,
+    AccountMigration, DomainState, MigrationChange, MigrationPhase, MigrationRefusal, OldServer, OldServerId,
+    OldService, retired_in,
 };
 use crate::account::imap_import::ImapSecurity;
 use crate::command::Reply;
@@ -54,9 +54,11 @@ impl Draft<'_> {
             }
             MigrationChange::RemoveOldServer(id) => {
                 self.need_old_server_right(*id)?;
-                if directory.need_domain(*id)?.record.state == DomainState::Migrating {
+                let domain = &directory.need_domain(*id)?.record;
+                if domain.state == DomainState::Migrating {
                     return Err(MigrationRefusal::Migrating.into());
                 }
+                self.retire_shared_server(domain);
                 self.remove_for_accounts(*id, RecordName::OldPassword);
                 self.put_old_server(*id, None);
             }
@@ -226,15 +228,15 @@ impl Draft<'_> {
     pub(super) fn go_live(&mut self, domain: HostedDomain) {
         let id = domain.id;
         self.audit.changed("state", Some(domain.state), Some(DomainState::Live));
-        self.put(HostedDomain { state: DomainState::Live, ..domain });
+        self.put(HostedDomain { state: DomainState::Live, ..domain.clone() });
         self.remove_for_accounts(id, RecordName::Migration);
         self.remove_for_accounts(id, RecordName::OldPassword);
         for name in retired_in(self.directory, Owner::Domain(id)) {
             self.remove(RecordName::RetiredLogin(name));
         }
-        if let Some(Membership { server, .. }) = self.directory.old_server_members.get(&id) {
+        if self.directory.old_server_members.contains_key(&id) {
             self.set_finishing(id, None);
-            self.retire_shared_server(*server, id);
+            self.retire_shared_server(&domain);
             return;
         }
         let kept = self.directory.old_server(id).filter(|server| server.split_delivery);

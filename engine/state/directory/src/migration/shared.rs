@@ -3,7 +3,7 @@
 //! Invariants:
 //! - Only operators give them.
 //! - A change of a server is judged for each of its domains like a change of that domain's own server.
-//! - The master user ends when the last domain goes live.
+//! - The master user ends when the last domain goes live, is removed or is purged.
 
 use super::server::Membership;
 use super::{DomainState, MigrationChange, MigrationRefusal, OldServer, OldServerId, WavesChange};
@@ -211,10 +211,15 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Ends the master user and the waves of a shared server if `domain` is the last one to go live.
-    pub(super) fn retire_shared_server(&mut self, id: OldServerId, domain: DomainId) {
+    /// Ends the master user and the waves of the shared server of `domain`, which goes live or leaves,
+    /// unless another domain still needs them.
+    pub(crate) fn retire_shared_server(&mut self, domain: &HostedDomain) {
         let directory = self.directory;
-        let mut others = directory.domains_of_old_server(id).filter(|other| other.id != domain);
+        let member = directory.old_server_members.get(&domain.id);
+        // A live domain has not used the master user, which was therefore set for others.
+        let Some(member) = member.filter(|_| domain.state != DomainState::Live) else { return };
+        let id = member.server;
+        let mut others = directory.domains_of_old_server(id).filter(|other| other.id != domain.id);
         if others.any(|other| other.state != DomainState::Live) {
             return;
         }

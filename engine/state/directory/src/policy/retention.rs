@@ -13,7 +13,7 @@ use crate::refusal::Refusal;
 use crate::store::table::Owner;
 use crate::store::tables::{Directory, Record, RecordName};
 use estafette_model::{Feature, RETENTION_DAYS_MAX, RETENTION_RULES_MAX, RetentionFolder, RetentionRule};
-use estafette_types::{AccountId, MailboxName};
+use estafette_types::{AccountId, DomainId, MailboxName};
 
 impl Directory {
     /// The rules that are set for exactly this customer, domain or account.
@@ -28,6 +28,16 @@ impl Directory {
             Owner::Domain(id) => self.customer_of_domain(id).map(Owner::Customer),
             Owner::Customer(_) => None,
         })
+    }
+
+    /// Whether an account inherits other rules in the domain `to` than in `from`. That is never so before
+    /// the cluster format of version 0.2, which has brought the rules.
+    pub(crate) fn changes_retention(&self, from: DomainId, to: DomainId) -> bool {
+        let inherited = |domain| {
+            let levels = self.retention_levels(Owner::Domain(domain));
+            levels.map(|owner| self.retention_rules(owner)).filter(|rules| !rules.is_empty())
+        };
+        inherited(from).ne(inherited(to))
     }
 
     /// Whether any customer, domain or account has rules.

@@ -18,6 +18,7 @@ mod legal_holds;
 mod lists;
 mod migration;
 mod openid;
+mod options;
 mod responses;
 mod retention;
 mod roles;
@@ -80,6 +81,7 @@ fn account() -> Account {
         password_ms: 1_700_000_000_000,
         cut_off: None,
         shared_kind: None,
+        retention_since_ms: None,
     }
 }
 
@@ -103,6 +105,7 @@ fn operator() -> Account {
         password_ms: 0,
         cut_off: None,
         shared_kind: None,
+        retention_since_ms: None,
     }
 }
 

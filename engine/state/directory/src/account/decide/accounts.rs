@@ -93,6 +93,7 @@ impl Draft<'_> {
             password_ms: if new.password_hash.is_some() { self.time_ms } else { 0 },
             cut_off: None,
             shared_kind: None,
+            retention_since_ms: None,
         })
     }
 
@@ -144,6 +145,7 @@ impl Draft<'_> {
             password_ms: if password_hash.is_some() { self.time_ms } else { 0 },
             cut_off: None,
             shared_kind: None,
+            retention_since_ms: None,
         });
         Ok(id)
     }

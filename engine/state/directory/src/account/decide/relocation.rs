@@ -102,6 +102,10 @@ impl Draft<'_> {
         let mut account = self.edit(id)?;
         account.domain = Some(domain);
         account.addresses = vec![AccountAddress { local: local.clone(), enabled: true }];
+        // Nobody has seen a preview of what the rules there would delete in this account.
+        if directory.changes_retention(from.record.id, domain) {
+            account.retention_since_ms = Some(self.time_ms);
+        }
         // The role would give it the new domain.
         if account.role == Role::DomainAdministrator {
             account.role = Role::Owner;

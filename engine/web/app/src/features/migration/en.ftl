@@ -194,3 +194,5 @@ old-servers-reason-collection-failed = Late mail not collected
 old-servers-remedy-collection-failed = Keep its old mailbox and password until the domain is live.
 old-servers-reason-awaits-password = Password unknown
 old-servers-remedy-awaits-password = Wait until the user has logged in, or set a password here.
+old-servers-reason-left-out = Folders or rights left out
+old-servers-remedy-left-out = Share its folders again, and import those of other namespaces.

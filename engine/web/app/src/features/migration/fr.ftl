@@ -194,3 +194,5 @@ old-servers-reason-collection-failed = Courrier tardif non relevé
 old-servers-remedy-collection-failed = Conservez son ancienne boîte et son mot de passe jusqu’à la mise en service du domaine.
 old-servers-reason-awaits-password = Mot de passe inconnu
 old-servers-remedy-awaits-password = Attendez que l’utilisateur se connecte, ou définissez un mot de passe ici.
+old-servers-reason-left-out = Dossiers ou droits omis
+old-servers-remedy-left-out = Partagez à nouveau ses dossiers, et importez ceux des autres espaces de noms.
