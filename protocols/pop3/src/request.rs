@@ -93,8 +93,6 @@ pub enum Response {
 pub enum Refusal {
     /// Wrong name or password, or no right to log in: `[AUTH]` (RFC 3206 §5).
     Credentials,
-    /// The maildrop is locked by another session: `[IN-USE]` (RFC 2449 §8.1.2).
-    InUse,
     /// The account may not use POP3: `[SYS/PERM]` (RFC 3206 §4), so that the client does not ask for
     /// another password.
     ServiceDisabled,

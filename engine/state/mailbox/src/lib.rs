@@ -82,7 +82,7 @@ mod watch;
 pub use age::Overdue;
 pub use apply::{EXPUNGE_ROWS_MAX, apply};
 pub use cache::{Delta, Derived, MailboxCache};
-pub use check::{PROBLEMS_MAX, Problem, Report, check, recount};
+pub use check::{PROBLEMS_MAX, Problem, Report, check};
 pub use command::{
     AUTO_REPLY_ADDRESSES_MAX, Action, AutoReplyKey, AutoReplyLimits, COMMAND_MESSAGES_MAX, Command, Context,
     DELIVERY_DEDUP_WINDOW_MS, DeliveryId, FlagChange, INSTALL_BYTES_MAX, INSTALL_ROWS_MAX, Imported,

@@ -286,7 +286,6 @@ impl Encoder {
             self.print(format_args!("{}{} ", if i == 0 { "" } else { " " }, item.as_str()));
             match value {
                 StatusValue::Number(number) => self.print(format_args!("{number}")),
-                StatusValue::Nil => self.raw("NIL"),
                 StatusValue::Id(id) => self.print(format_args!("({id})")),
             }
         }

@@ -294,8 +294,6 @@ pub struct ListEntry {
 pub enum StatusValue {
     /// A number.
     Number(u64),
-    /// `NIL`: no limit, for APPENDLIMIT.
-    Nil,
     /// An identifier, printed in parentheses, for MAILBOXID.
     Id(String),
 }

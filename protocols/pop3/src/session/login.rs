@@ -144,9 +144,6 @@ impl Session {
                 self.auth_failures = self.auth_failures.saturating_add(1);
                 "-ERR [AUTH] Authentication failed".to_owned()
             }
-            Response::Refused(Refusal::InUse) => {
-                "-ERR [IN-USE] Mailbox is locked by another session".to_owned()
-            }
             Response::Refused(Refusal::ServiceDisabled) => {
                 "-ERR [SYS/PERM] POP3 is disabled for this account".to_owned()
             }

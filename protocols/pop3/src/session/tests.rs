@@ -225,8 +225,11 @@ fn a_proxied_session_starts_with_the_login_response() {
     client.check("DELE 1", "+OK message 1 deleted\n");
     client.check("QUIT", "+OK Logging out, messages deleted: 1\n");
     // The session ends if the maildrop cannot be opened.
-    let mut client = proxied(Backend { open_fails: Some(Refusal::InUse), ..Backend::default() });
-    assert_eq!(client.output(), "-ERR [IN-USE] Mailbox is locked by another session\r\n");
+    let mut client = proxied(Backend {
+        open_fails: Some(Refusal::TooManySessions("Too many sessions")),
+        ..Backend::default()
+    });
+    assert_eq!(client.output(), "-ERR [SYS/TEMP] Too many sessions\r\n");
     assert!(client.closed);
 }
 
@@ -419,10 +422,10 @@ fn failed_logins() {
     assert!(client.closed);
 
     let mut backend = Backend::with(&[ONE]);
-    backend.open_fails = Some(Refusal::InUse);
+    backend.open_fails = Some(Refusal::TooManySessions("Too many sessions"));
     let mut client = Client::open(backend);
     client.output();
-    client.check("USER mrose\r\nPASS tan staaf", "+OK\n-ERR [IN-USE] Mailbox is locked by another session\n");
+    client.check("USER mrose\r\nPASS tan staaf", "+OK\n-ERR [SYS/TEMP] Too many sessions\n");
     assert!(!client.closed);
 }
 

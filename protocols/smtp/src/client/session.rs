@@ -22,8 +22,6 @@ pub enum Event<'a> {
     Received(&'a mut BytesMut),
     /// TLS is up.
     Secured,
-    /// The handshake or the verification of the certificate failed.
-    TlsFailed,
     /// Send this message. Only after [`ClientAction::Ready`], once for each.
     Mail(Box<Outgoing>),
     /// Like `Mail`, but ends the transaction before the data. The outcomes are the replies to RCPT. A
@@ -52,7 +50,7 @@ pub enum ClientAction {
     Read,
     /// Scan the whole message for 8-bit data, and report [`Event::Scanned`].
     Scan,
-    /// Start TLS as the client, and report `Secured` or `TlsFailed`.
+    /// Start TLS as the client, and report `Secured`, or drop the session if the handshake fails.
     StartTls,
     /// Set the session's only timer, replacing the previous setting.
     Arm(Duration),
@@ -190,7 +188,6 @@ impl Client {
             }
             Event::Received(input) => self.received(input),
             Event::Secured => self.secured(),
-            Event::TlsFailed => self.fail(Reply::new(454, (4, 7, 5), "Cannot start TLS: handshake failure")),
             Event::Mail(message) => self.mail(*message, false),
             Event::Verify(envelope) => self.mail(Outgoing::new(*envelope, Vec::new()), true),
             Event::Drained => self.pump(),

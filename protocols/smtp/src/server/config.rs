@@ -17,8 +17,6 @@ pub enum Kind {
 /// The use of TLS on a listener.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TlsMode {
-    /// Plaintext only.
-    Off,
     /// By STARTTLS (RFC 3207).
     StartTls,
     /// Implicit TLS (RFC 8314).

@@ -160,7 +160,7 @@ fn converse(config: &Arc<ClientConfig>, input: &[u8], mut cut: Cut, end: u8) -> 
             }
         }
         if rest.is_some() && std::mem::take(&mut run.securing) {
-            run.step(if end == 3 { Event::TlsFailed } else { Event::Secured });
+            run.step(if end == 3 { Event::Closed } else { Event::Secured });
         }
     }
     if !run.report.closed {

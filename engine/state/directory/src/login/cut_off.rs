@@ -13,7 +13,7 @@
 //! - Times are compared only with those of another server, which knows no generation.
 //! - Nothing of this is written before the cluster format of version 0.2 is active.
 
-use crate::login::credentials::{AccountCredentials, LinkPurpose, SingleUseLink};
+use crate::login::credentials::{LinkPurpose, SingleUseLink};
 use crate::model::Account;
 use crate::store::table::Indexing;
 use crate::store::tables::Directory;
@@ -100,17 +100,6 @@ pub(crate) fn index_password(all: &mut Directory, &id: &AccountId, one: &IssuedP
     step.apply(&mut all.passwords_by_issuer, [(one.issuer.account, one.issuer.token, id)]);
 }
 
-pub(crate) fn index_credentials(
-    directory: &mut Directory,
-    id: &AccountId,
-    all: &AccountCredentials,
-    step: Indexing,
-) {
-    super::passkeys::index(directory, id, all, step);
-    let issuers = all.links.iter().filter_map(|link| link.issuer);
-    step.apply(&mut directory.links_by_issuer, issuers.map(|issuer| (issuer.account, *id)));
-}
-
 impl Directory {
     /// Whether accounts have cut-offs, which needs the cluster format of version 0.2.
     pub fn has_cut_offs(&self) -> bool {
@@ -143,18 +132,6 @@ impl Directory {
     ) -> impl Iterator<Item = &SingleUseLink> {
         let links = self.credentials(account).into_iter().flat_map(|all| &all.links);
         links.filter(move |link| link.purpose == purpose && self.is_valid_link(link, now_ms))
-    }
-
-    /// The invitations and sign-in links that an account or one of its tokens has made, valid or not,
-    /// each with the account that it opens. That account may be deleted. The cost follows the length of
-    /// the result, and not the number of accounts.
-    pub fn links_issued_by(&self, issuer: AccountId) -> impl Iterator<Item = (AccountId, &SingleUseLink)> {
-        let holders = self.links_by_issuer.range((issuer, AccountId(0))..=(issuer, AccountId(u64::MAX)));
-        holders.flat_map(move |&(_, id)| {
-            let links = self.credentials(id).into_iter().flat_map(|all| &all.links);
-            let own = links.filter(move |link| link.issuer.is_some_and(|one| one.account == issuer));
-            own.map(move |link| (id, link))
-        })
     }
 
     /// The accounts whose password an account has set, in person or with any token. They may be

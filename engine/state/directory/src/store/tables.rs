@@ -49,6 +49,7 @@ use crate::login::announcements::Announcements;
 use crate::login::credentials::{AccountCredentials, ClusterCredentials};
 use crate::login::cut_off::{self, IssuedPassword, IssuerKey};
 use crate::login::names::{self as login_names, LoginNames};
+use crate::login::passkeys;
 use crate::login::scram::ScramVerifiers;
 use crate::login::sign_in::SignInRecord;
 use crate::migration::{
@@ -143,8 +144,6 @@ tables! {
         pub(crate) announcement_times: BTreeSet<(u64, AccountId)>,
         /// Each user handle of a passkey with its account, which may be deleted.
         pub(crate) passkey_holders: BTreeSet<([u8; 16], AccountId)>,
-        /// Each issuer with the accounts that hold one of its links, and may be deleted.
-        pub(crate) links_by_issuer: BTreeSet<(AccountId, AccountId)>,
         pub(crate) passwords_by_issuer: BTreeSet<IssuerKey>,
         /// Each author with the times of its settings and their holders.
         pub(crate) holders_by_author: BTreeSet<(AccountId, u64, Node)>,
@@ -225,7 +224,7 @@ tables! {
             references: fields!(id), index: Some(index::customer),
             secrets: None, review: Some(review::customer),
         }
-        /// An image must not choose a reseller, so a customer that returns from one has none.
+        /// An image must not choose a reseller. A purged customer gets its last one from its tombstone.
         31 Resale(CustomerId => Resale) in resales: BTreeMap<CustomerId, Resale> {
             owner: customer, lifetime: UntilPurge, restore: WithServer, cost: to_key,
             references: None, index: Some(Resale::index), secrets: None, review: None,
@@ -390,7 +389,7 @@ tables! {
         110 Credentials(AccountId => AccountCredentials)
         in credentials: BTreeMap<AccountId, AccountCredentials> {
             owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
-            references: None, index: Some(cut_off::index_credentials),
+            references: None, index: Some(passkeys::index),
             secrets: Some(secrets::credentials), review: Some(review::credentials),
         }
         /// Most accounts have verifiers but no other credentials, so a table of their own saves memory.

@@ -9,7 +9,7 @@ mod index;
 mod mailbox;
 
 use crate::error::{Error, HexKey};
-use crate::key::{AccountRef, MailboxRef, Parsed, shard_range};
+use crate::key::{MailboxRef, Parsed, shard_range};
 use crate::read;
 use account::AccountCheck;
 use estafette_storage::{BlobHash, Read};
@@ -96,26 +96,6 @@ pub fn check<R: Read + ?Sized>(
         done.finish(&mut report);
     }
     Ok(report)
-}
-
-/// Recomputes the bytes and messages of an account from its messages and collections. The result
-/// should equal [`read::usage`].
-///
-/// # Errors
-/// [`Error`] if the store fails or a row is corrupt.
-pub fn recount<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<(u64, u64), Error> {
-    let mut bytes: u64 = crate::documents::collections(rows, at)?.iter().map(|(_, one)| one.bytes).sum();
-    let mut messages = 0u64;
-    for (_, name) in read::names(rows, at)? {
-        let Some(mailbox) = name.mailbox.map(|id| at.mailbox(id)) else { continue };
-        for message in
-            crate::messages::states(rows, mailbox, estafette_types::Uid::MIN..=estafette_types::Uid::MAX)?
-        {
-            bytes = bytes.saturating_add(message?.1.size);
-            messages += 1;
-        }
-    }
-    Ok((bytes, messages))
 }
 
 fn prefix(at: MailboxRef) -> Vec<u8> {

@@ -10,7 +10,7 @@ mod ranges;
 
 use estafette_mailbox::{
     AccountRef, Action, Command, Context, DeliveryId, FlagChange, Flags, Keyword, MailboxName, MailboxRef,
-    Maildrops, NewMessage, Response, SpecialUse, SystemFlags, Target, UidMaps, apply, check, read, recount,
+    Maildrops, NewMessage, Response, SpecialUse, SystemFlags, Target, UidMaps, apply, check, read,
     shard_range,
 };
 use estafette_storage::{BlobHash, Direction, Family, Read, Settings, Store, View};
@@ -289,7 +289,6 @@ fn same_account(view: &View, maps: &(UidMaps, Maildrops), at: AccountRef, plain:
     assert_eq!(subscribed, plain.subscribed);
     let messages = plain.mailboxes().map(|mailbox| mailbox.messages.len() as u64).sum();
     assert_eq!(read::usage(view, at).unwrap(), (plain.bytes(), messages));
-    assert_eq!(recount(view, at).unwrap(), (plain.bytes(), messages));
     assert_eq!(read::account(view, at).unwrap().is_some(), plain.exists && !plain.deleted);
 }
 

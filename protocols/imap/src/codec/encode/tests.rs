@@ -127,7 +127,7 @@ fn data_responses() {
     let inbox = Mailbox::inbox();
     let items = [
         (StatusItem::Messages, StatusValue::Number(231)),
-        (StatusItem::AppendLimit, StatusValue::Nil),
+        (StatusItem::AppendLimit, StatusValue::Number(100)),
         (StatusItem::MailboxId, StatusValue::Id("F1".into())),
     ];
     let quota = [QuotaResource { name: "STORAGE", usage: 10, limit: 512 }];
@@ -139,7 +139,7 @@ fn data_responses() {
         (ascii(|e| e.esearch(&tag, false, &ESearch::default())), "* ESEARCH (TAG \"A1\")"),
         (ascii(|e| e.search([2, 84], Some(ModSeq(5)))), "* SEARCH 2 84 (MODSEQ 5)"),
         (ascii(|e| e.search([], None)), "* SEARCH"),
-        (ascii(|e| e.status(&inbox, &items)), "* STATUS INBOX (MESSAGES 231 APPENDLIMIT NIL MAILBOXID (F1))"),
+        (ascii(|e| e.status(&inbox, &items)), "* STATUS INBOX (MESSAGES 231 APPENDLIMIT 100 MAILBOXID (F1))"),
         (ascii(|e| e.quota("", &quota)), "* QUOTA \"\" (STORAGE 10 512)"),
         (ascii(|e| e.quota_root(&inbox, &["", "a"])), "* QUOTAROOT INBOX \"\" a"),
         (ascii(|e| e.vanished(true, &set(&[1, 2, 5]))), "* VANISHED (EARLIER) 1:2,5"),

@@ -91,12 +91,6 @@ fn implicit_tls_and_required_tls() {
     let required = ServerConfig { require_tls: true, ..config(Kind::Mx) };
     let driver = run(&required, b"EHLO c\r\nMAIL FROM:<>\r\nNOOP\r\n", 4096);
     assert!(driver.text().contains("530 5.7.0 Must issue a STARTTLS command first\r\n250 2.0.0 Ok"));
-    let off = ServerConfig { tls: TlsMode::Off, ..config(Kind::Mx) };
-    assert!(
-        run(&off, b"EHLO c\r\nSTARTTLS\r\n", 1)
-            .text()
-            .ends_with("502 5.5.1 Error: STARTTLS not available\r\n")
-    );
 }
 
 #[test]
