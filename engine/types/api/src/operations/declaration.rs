@@ -273,7 +273,7 @@ pub enum Restricted {
     /// A support account, which then sees what an operator sees (decision 131). The operation must not
     /// return the text of a message, a file or a secret. Each call is audited.
     Support,
-    /// A token with the area `billing` (decision 136). It changes no account of the provider's staff,
+    /// A token with the area `billing` (decision 139). It changes no account of the provider's staff,
     /// and no customer or domain that has an operator.
     BillingToken,
     /// A token for one domain, if its areas allow the operation. The subject must be in that domain.
@@ -282,7 +282,7 @@ pub enum Restricted {
     DomainToken,
     /// An app password, or an access token of an identity provider. The subject must be its own account.
     AppPassword,
-    /// A session that a sign-in link has opened (decision 136). The operation must neither reveal nor
+    /// A session that a sign-in link has opened (decision 139). The operation must neither reveal nor
     /// divert mail.
     SignInLink,
     /// A member of the team mailbox that is the subject, who then counts as its owner. The operation must
