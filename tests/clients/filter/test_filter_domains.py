@@ -79,9 +79,10 @@ def test_a_link_is_found_after_others_and_behind_redirectors(new_server, names, 
     assert (place, score) == ("junk", 11) and "the linked domain bad.test" in description
 
 
-def test_a_link_in_an_attached_page_is_looked_up(node):
+@pytest.mark.parametrize("kind", ["text/html", "application/octet-stream"])
+def test_a_link_in_an_attached_page_is_looked_up(node, kind):
     extra = 'MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary="b"\r\n'
-    text = f'--b\r\n\r\nSee the page.\r\n--b\r\nContent-Type: text/html\r\nContent-Disposition: attachment; filename="a.html"\r\n\r\n' \
+    text = f'--b\r\n\r\nSee the page.\r\n--b\r\nContent-Type: {kind}\r\nContent-Disposition: attachment; filename="a.html"\r\n\r\n' \
            f'<a href="{GOOGLE}">Open</a>\r\n--b--'
     assert scan(node, text, extra=extra)[1] == 11
 

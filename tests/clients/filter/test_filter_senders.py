@@ -1,7 +1,6 @@
 """Tests SPF, DKIM, DMARC and DNS blocklists against a test DNS server, and virus scanning."""
 
 import base64
-import email.message
 import socketserver
 import struct
 import subprocess
@@ -187,25 +186,6 @@ def test_large_bulk_mail_is_authenticated_by_its_signature(new_server, names, ke
     says = " ".join(finding["description"] for finding in trace["results"] if finding["stage"] == "bulk")
     assert ("the sender is authenticated" if kind == "signed" else "the sender failed SPF or DMARC") in says, trace
     assert count(node, node.accounts[5], "INBOX" if kind == "signed" else "Junk") == 1
-
-
-def test_links_in_a_uribl(asking):
-    text = received(asking, asking.accounts[3], "good.test", "links", "Look at http://www.bad-links.test/1 please")
-    assert "uribl: 10" in text, text
-
-
-def test_links_of_an_attached_page_are_looked_up(asking):
-    """Regression: phishing pages in attachments were not scanned for links."""
-    sample = email.message.EmailMessage()
-    sample["From"], sample["Subject"] = "a@good.test", "page-with-links"
-    sample.set_content("See the file.")
-    sample.add_attachment(b'<html><a href="http://www.bad-links.test/1">Log in</a>', "application", "octet-stream", filename="a.html")
-    account = asking.accounts[7]
-    with mail.smtp(asking) as client:
-        client.ehlo("mail.good.test")
-        client.send_message(sample, "a@good.test", [account["address"]])
-    trace = until(lambda: ask(asking, "GET", "/traces?search=page-with-links")["items"])[0]
-    assert any("the linked domain bad-links.test" in finding["description"] for finding in trace["results"]), trace
 
 
 class Scanner(socketserver.StreamRequestHandler):

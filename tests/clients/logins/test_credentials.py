@@ -300,7 +300,9 @@ def test_the_listeners_of_a_node_share_the_limit_on_mails(server, tenant):
 def test_a_temporary_password_must_be_replaced(server, tenant):
     ann = tenant.ann | cli(server, "account", "password", tenant.ann["username"], "--must-change")
     browser, proof = Browser(server, ann), {"current_password": ann["password"]}
-    assert browser.state == "must-change-password" and browser.call("GET", at(ann, "auto-replies"))[0] in (401, 403)
+    assert browser.state == "must-change-password"
+    assert error(browser.call("GET", at(ann, "auto-replies"))) == (401, "must-change-password")
+    assert call(server, ann, "GET", at(ann, "auto-replies"))[1]["code"] == "must-change-password"
     assert error(browser.call("PUT", at(ann, "password"), {"password": ann["password"]} | proof)) == (422, "password-unchanged")
     assert browser.call("PUT", at(ann, "password"), {"password": PHRASE} | proof)[0] == 200
     assert browser.call("GET", at(ann, "auto-replies"))[0] == 200

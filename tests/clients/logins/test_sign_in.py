@@ -208,16 +208,6 @@ def test_a_second_factor_is_due_and_its_guesses_are_limited(server, tenant):
     assert guess(codes[1]) == (429, "too-many-failures")
 
 
-def test_a_password_that_must_be_changed_opens_nothing_else(server, tenant):
-    console(server, "PUT", path_of(tenant.ann, "/password"), {"password": NEW_PASSWORD, "must_change": True})
-    ann = tenant.ann | {"password": NEW_PASSWORD}
-    browser = Browser(server).sign_in(ann, "must-change-password")
-    assert browser.refusal("GET", path_of(ann)) == (401, "must-change-password")
-    assert call(server, ann, "GET", path_of(ann))[1]["code"] == "must-change-password"
-    browser.do("PUT", path_of(ann, "/password"), {"password": NEW_PASSWORD + "s", "current_password": NEW_PASSWORD})
-    browser.do("GET", path_of(ann))
-
-
 def bearer(server, secret):
     """Returns a function that makes a request with a token, and returns its status."""
     headers = {"authorization": f"Bearer {secret}", "x-requested-with": None}
