@@ -126,6 +126,30 @@ def test_every_way_of_deleting_is_undone(server, tenant):
     assert {name[5:]: found for name, found in state(client).items() if name.startswith("Then/")} == before
 
 
+def test_a_deleted_folder_returns_with_its_special_use_if_that_is_free(server, tenant):
+    client, history = mail.imap(server, tenant.ann), History(server, tenant.ann)
+
+    def uses():
+        lines = [re.fullmatch(r'\((.*)\) "/" "?(.*?)"?', line.decode()) for line in client.list()[1]]
+        return {line[2]: use for line in lines for use in re.findall("Drafts|Sent|Junk|Trash|Archive", line[1])}
+
+    assert client.xatom("CREATE", "Kept", r"(USE (\Archive))")[0] == client.create("Kept/2020")[0] == "OK"
+    for name in "Sent", "Junk", "Kept/2020":
+        append(client, name, name)
+    before, at_ms = uses(), moment()
+    client.rename("Sent", "Outgoing")
+    for name in "Outgoing", "Junk", "Drafts", "Kept/2020", "Kept":
+        assert client.delete(name)[0] == "OK"
+    assert client.xatom("CREATE", "Spam", r"(USE (\Junk))")[0] == "OK"
+    assert history.post("/restore", at_ms=at_ms, into="Then")["restored"] == 3
+    assert uses() == {"Trash": "Trash", "Spam": "Junk"}
+    assert history.post("/restore", at_ms=at_ms, mailbox="Kept/2020")["restored"] == 1
+    assert uses() == {"Trash": "Trash", "Spam": "Junk", "Kept": "Archive"}
+    assert history.post("/restore", at_ms=at_ms)["restored"] == 2
+    before["Spam"] = before.pop("Junk")
+    assert uses() == before and any(b"Sent" in line for line in client.lsub()[1])
+
+
 def test_moved_mail_and_drafts_are_restored_on_request(server, tenant):
     history, client = History(server, tenant.ann), mail.imap(server, tenant.ann)
     for subject in "filed", "trashed":

@@ -6,7 +6,7 @@ import json
 import pytest
 
 import mail
-from backups import Repository, append, contents, message
+from backups import Repository, append, contents, message, outcome
 from nodes import Node
 from tenants import Tenant, call, console, home
 from test_sign_in import NEW_PASSWORD, Browser, add_second_factor, bearer
@@ -78,7 +78,7 @@ def entangle(node, tenant):
                     *(console(node, "GET", f"/accounts/{who}")[field] for who in (ann, bob) for field in ("id", "addresses"))]
 
 
-@pytest.mark.parametrize("way", ["backup", "undo"])
+@pytest.mark.parametrize("way", ["backup", "later backup", "undo"])
 def test_an_account_returns_with_its_credentials_grants_and_places(node, tenant, backup, way):
     ann, look = tenant.ann, entangle(node, tenant)
     phone = app_password(node, ann, "phone")
@@ -87,7 +87,10 @@ def test_an_account_returns_with_its_credentials_grants_and_places(node, tenant,
     backup("create")
     node.command("account", "delete", ann["username"], "--confirm", ann["username"], *["--purge"] * (way == "backup"))
     assert script("GET", "/me") == 401
-    if way == "backup":
+    if way == "later backup":
+        backup("create")
+        run(node, f"deleted purge account {ann['username']} --yes")
+    if way != "undo":
         result = backup("restore", "--account", ann["address"])
         assert (result["created"], result["left_out"]) == ([f"account {ann['address']}"], [])
     else:
@@ -168,6 +171,106 @@ def test_a_customer_returns_with_its_keys_names_and_restrictions(node, tenant, b
     assert (look(), keys()) == before and all(before[1])
     assert [reply_to(node, to) // 100 for to in (f"ann@also-{name}", f"anybody@{name}", f"webmaster@{second}")] == [2, 2, 4]
     assert call(node, tenant.admin, "POST", f"{home(tenant.admin)}/storage/backups/restore", {"customer": name})[0] == 403
+
+
+@pytest.mark.parametrize("kind", ["account", "domain", "customer"])
+def test_a_backup_from_between_the_deletion_and_the_purge_has_the_last_state(node, tenant, backup, kind):
+    backup("create")
+    newer = tenant.create("newer")
+    console(node, "PUT", f"{home(tenant.ann)}/password", {"password": NEW_PASSWORD})
+    accounts = [tenant.ann | {"password": NEW_PASSWORD}, newer]
+    for account in accounts:
+        append(node, account, "INBOX", message("after the first backup"))
+    keys = console(node, "GET", f"/domains/{tenant.name}/dkim")
+    deleted, names = ("account", [one["address"] for one in accounts]) if kind == "account" else ("domain", [tenant.name])
+    run(node, *(f"{deleted} delete {name} --confirm {name}" for name in names))
+    later = backup("create")["backup"]
+    assert "not purged" in str(backup("restore", f"--{kind}", names[0], code="damaged" if kind == "customer" else "invalid-argument"))
+    run(node, *(f"deleted purge {deleted} {name} --yes" for name in names))
+    backup("create")
+    assert [backup("restore", f"--{kind}", name)["backup"] for name in names] == [later] * len(names)
+    assert [len(contents(node, account)["INBOX"]) for account in accounts] == [1, 1]
+    assert console(node, "GET", f"/domains/{tenant.name}/dkim") == keys
+
+
+def test_the_last_mail_returns_although_the_address_has_passed_to_an_alias(node, tenant, backup):
+    ann, bob = tenant.ann["address"], tenant.bob["address"]
+    backup("create")
+    append(node, tenant.ann, "INBOX", message("after the first backup"))
+    run(node, f"account delete {ann} --confirm {ann}", f"alias create {ann} {bob}")
+    later = backup("create")["backup"]
+    run(node, f"deleted purge account {ann} --yes")
+    assert backup("restore", "--account", ann, "--into", bob)["messages"] == 1
+    run(node, f"alias delete {ann}")
+    assert backup("restore", "--account", ann, "--dry-run")["messages"] == 1 and not logs_in(node, tenant.ann)
+    assert later in reasons(backup("restore", "--account", ann)["left_out"])
+    assert len(contents(node, tenant.ann)["INBOX"]) == 1
+
+
+@pytest.mark.parametrize("source", ["backup", "image"])
+def test_a_proven_domain_takes_its_names_from_claims(node, tenant, backup, tmp_path, source):
+    name, squatter = tenant.name, Tenant(node)
+    names = [name, f"also-{name}"]
+    run(node, f"domain alias add {name} {names[1]}")
+    append(node, tenant.ann, "INBOX", message("one"))
+    backup("create")
+    node.command("backup", "export", "--domain", name, tmp_path / "image", "--no-encryption")
+    purge(node, "domain", name)
+    for one in names:
+        assert call(node, squatter.admin, "POST", "/domains", {"name": one, "customer": squatter.name})[0] == 201
+    claims = [console(node, "GET", f"/domains/{one}")["domain"]["id"] for one in names]
+    backup("create")
+
+    def restore(*options, code=None):
+        if source == "backup":
+            return backup("restore", "--domain", name, *options)
+        return outcome(node.command("backup", "import", tmp_path / "image", "--no-encryption", "--json", *options, check=False), code)
+
+    def holders():
+        return [console(node, "GET", f"/domains/{one}")["domain"]["id"] for one in names]
+
+    options = []
+    if source == "image":
+        assert "use --customer" in restore(code="invalid-argument")["error"]
+        run(node, f"customer create owner-{name} --plan large")
+        options = ["--customer", f"owner-{name}"]
+    assert reasons(restore(*options, "--dry-run")["left_out"]).count("from the claim") == 2 and holders() == claims
+    restore(*options)
+    assert len(set(holders()) - set(claims)) == 1 and reply_to(node, f"ann@{names[1]}") == 250
+    assert len(contents(node, tenant.ann | {"username": tenant.ann["address"]})["INBOX"]) == 1
+    assert console(node, "GET", f"/domains/{name}.claim-{claims[0]}.invalid")["domain"]["id"] == claims[0]
+
+
+def test_a_claim_is_restored_as_a_claim_and_displaces_no_other(node, tenant, backup):
+    name, rival = f"claimed-{tenant.name}", Tenant(node)
+    assert call(node, tenant.admin, "POST", "/domains", {"name": name, "customer": tenant.name})[0] == 201
+    backup("create")
+    assert backup("restore", "--domain", name)["created"] == []
+    purge(node, "domain", name)
+    assert call(node, rival.admin, "POST", "/domains", {"name": name, "customer": rival.name})[0] == 201
+    assert "another customer" in backup("restore", "--domain", name, code="invalid-argument")["error"]
+
+
+def test_a_customer_returns_to_its_last_reseller(node, tenant, backup, tmp_path):
+    name = tenant.name
+
+    def reseller():
+        return console(node, "GET", f"/customers/{name}")["reseller"]
+
+    run(node, "reseller create first --plans large", "reseller create last --plans large", f"reseller assign first {name}")
+    backup("create")
+    node.command("backup", "export", "--domain", name, tmp_path / "image", "--no-encryption")
+    run(node, f"reseller assign last {name}")
+    purge(node, "domain", name)
+    backup("restore", "--domain", name)
+    assert reseller() == "last"
+    purge(node, "domain", name)
+    node.command("account", "delete", "last", "--confirm", "last")
+    assert "without a reseller" in reasons(backup("restore", "--domain", name)["left_out"]) and reseller() is None
+    run(node, f"reseller assign first {name}")
+    purge(node, "domain", name)
+    node.command("backup", "import", tmp_path / "image", "--no-encryption")
+    assert reseller() is None
 
 
 def test_a_purged_colleague_returns_only_on_request(node, tenant, backup):

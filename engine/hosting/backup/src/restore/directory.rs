@@ -3,8 +3,12 @@
 
 use super::Restorer;
 use crate::Error;
-use estafette_directory::{Change, Directory, HostingChange, InstallStep, Owner, RestoreRequest};
-use estafette_types::{AccountId, Address, Domain};
+use estafette_directory::{
+    Account, Actor, At, Change, ClaimChange, Command, Directory, HostedDomain, HostingChange, InstallStep,
+    Origin, Owner, RestoreRequest, TransactionRows,
+};
+use estafette_types::{AccountId, Address, Domain, DomainId};
+use std::cmp::Reverse;
 use std::fmt;
 
 /// The owner that a request names.
@@ -25,6 +29,62 @@ impl Subject<'_> {
             Subject::Customer(name) => directory.customer_named(name).is_some(),
         }
     }
+
+    /// Whether the subject is a domain whose name is held by a claim.
+    pub(super) fn is_claim_in(self, directory: &Directory) -> bool {
+        let Subject::Domain(name) = self else { return false };
+        let holder = Domain::parse(name).ok().and_then(|name| directory.domain_named(&name));
+        holder.is_some_and(|holder| directory.is_claim(holder))
+    }
+
+    /// The changes that undo the latest deletion of the subject, or those of a customer's domains. They
+    /// include the domains above the subject, whether or not these are deleted.
+    fn undo(self, directory: &Directory) -> Vec<HostingChange> {
+        let mut domains = Vec::from_iter(directory.deleted_domains());
+        domains.sort_by_key(|deleted| Reverse(deleted.note.time_ms));
+        let mut domains = domains.into_iter().map(|deleted| &deleted.domain);
+        match self {
+            Subject::Account(name) => {
+                let named =
+                    directory.deleted_accounts().filter(|one| is_named(directory, &one.account, name));
+                let Some(deleted) = named.max_by_key(|one| one.note.time_ms) else { return Vec::new() };
+                let home = deleted.account.domain.and_then(|id| kept_domain(directory, id));
+                let mut changes = home.map(undo_domain).unwrap_or_default();
+                changes.push(HostingChange::RestoreAccount(deleted.account.id));
+                changes
+            }
+            Subject::Domain(name) => {
+                let found = Domain::parse(name).ok().and_then(|name| domains.find(|one| one.name == name));
+                found.map(undo_domain).unwrap_or_default()
+            }
+            Subject::Customer(name) => {
+                let customer = directory.customer_named(name).map(|customer| customer.id);
+                domains.filter(|one| Some(one.customer) == customer).flat_map(undo_domain).collect()
+            }
+        }
+    }
+}
+
+/// Looks up a domain that exists or is deleted.
+fn kept_domain(directory: &Directory, id: DomainId) -> Option<&HostedDomain> {
+    let deleted = directory.deleted_domain(id).map(|deleted| &deleted.domain);
+    directory.domain(id).map(AsRef::as_ref).or(deleted)
+}
+
+/// Whether `name` is the username or an address of a deleted account.
+fn is_named(directory: &Directory, account: &Account, name: &str) -> bool {
+    let Ok(address) = Address::parse(name) else {
+        return account.username.as_str().eq_ignore_ascii_case(name);
+    };
+    let home = account.domain.and_then(|id| kept_domain(directory, id));
+    home.is_some_and(|home| home.name == address.domain)
+        && account.addresses.iter().any(|own| own.local.folded() == address.local.folded())
+}
+
+/// The changes that undo the deletion of a domain, after that of its parent.
+fn undo_domain(domain: &HostedDomain) -> Vec<HostingChange> {
+    let ids = domain.parent.into_iter().chain([domain.id]);
+    ids.map(|domain| HostingChange::RestoreDomain { domain, plan: None }).collect()
 }
 
 impl fmt::Display for Subject<'_> {
@@ -45,15 +105,38 @@ impl Restorer<'_> {
         ))
     }
 
-    /// Whether the directory of the backup has `subject`.
-    pub(super) fn contains(&self, subject: Subject<'_>) -> Result<bool, Error> {
-        let old = self.stage_directory()?;
+    /// Stages the directory of the backup. If `subject` is deleted but not purged there, the deletion is
+    /// undone in this copy, because the backup has the subject's last state.
+    pub(super) fn directory_with(&self, subject: Subject<'_>) -> Result<Directory, Error> {
+        let mut old = self.stage_directory()?;
+        if self.contains(&old, subject)? {
+            return Ok(old);
+        }
+        let at = At { time_ms: self.manifest.time_ms, ..At::default() };
+        let mut discarded = self.run.cache.store.transaction();
+        for change in subject.undo(&old) {
+            let command =
+                Command { actor: Actor::System, origin: Origin::Internal, change: Change::Hosting(change) };
+            // After a refusal, for example because an address was taken, the backup lacks the subject.
+            let _ = old.apply(&at, &command, &mut TransactionRows(&mut discarded))?;
+        }
+        Ok(old)
+    }
+
+    /// Whether the directory of a backup has `subject`. A customer counts only with a domain, because its
+    /// domains go first. If a claim holds the name now, only a proven domain that is gone counts.
+    pub(super) fn contains(&self, old: &Directory, subject: Subject<'_>) -> Result<bool, Error> {
         let found = match subject {
-            Subject::Account(name) => self.find_account(&old, name).map(Owner::Account),
-            Subject::Domain(name) => self.find_domain(&old, name),
-            Subject::Customer(name) => self.find_customer(&old, name),
+            Subject::Account(name) => self.find_account(old, name).map(Owner::Account),
+            Subject::Domain(name) => self.find_domain(old, name),
+            Subject::Customer(name) => self.find_customer(old, name),
         };
+        let now = self.live.mail.directory().read();
         match found {
+            Ok(Owner::Customer(id)) => Ok(old.domains_of_customer(id).next().is_some()),
+            Ok(Owner::Domain(id)) if subject.is_claim_in(&now) => {
+                Ok(now.domain(id).is_none() && old.domain(id).is_some_and(|one| !old.is_unproven(one)))
+            }
             Ok(_) => Ok(true),
             Err(Error::NotFound(_)) => Ok(false),
             Err(error) => Err(error),
@@ -116,7 +199,7 @@ impl Restorer<'_> {
         let plan = old.plan_restore(self.live.mail.directory(), request);
         let plan = plan.map_err(|error| Error::Invalid(error.to_string()))?;
         if !self.dry_run
-            && let Err(error) = self.propose(plan.steps)
+            && let Err(error) = self.propose(plan.displaced, plan.steps)
         {
             // If this fails too, the next restore or the purge job removes the rest.
             let _ = self.discard_staged();
@@ -139,7 +222,11 @@ impl Restorer<'_> {
         }
     }
 
-    fn propose(&self, steps: Vec<InstallStep>) -> Result<(), Error> {
+    fn propose(&self, displaced: Vec<Domain>, steps: Vec<InstallStep>) -> Result<(), Error> {
+        for name in displaced {
+            let change = Change::Claim(ClaimChange::Displace(name));
+            self.live.wait(self.live.mail.peers().system_change(change))??;
+        }
         let run = u64::from_be_bytes(crate::run::random()?);
         for step in steps {
             self.run.repository.tick()?;

@@ -44,6 +44,8 @@ struct Restorer<'a> {
     manifest: Manifest,
     /// Whether the job only counts and reports.
     dry_run: bool,
+    /// The newer backups that were passed over, newest first, with only the parts of absent accounts.
+    later: Vec<Restorer<'a>>,
 }
 
 fn folder_name(text: Option<&String>) -> Result<Option<MailboxName>, Error> {
@@ -80,8 +82,7 @@ pub(crate) fn restore(
         (None, None) => request.account.as_deref().map(Subject::Account),
         _ => None,
     };
-    let chosen = Restorer::choose(run, live, by, request.backup.as_deref(), subject)?;
-    let restorer = Restorer { dry_run: request.dry_run, ..chosen };
+    let restorer = Restorer::choose(run, live, by, request.backup.as_deref(), subject)?;
     let source = restorer.manifest.source;
     let whole = |old: &Directory, owner| {
         restorer.owner(
@@ -98,11 +99,11 @@ pub(crate) fn restore(
     };
     match (&request.customer, &request.domain, &request.into) {
         (Some(name), None, _) if !names_mail => {
-            let old = restorer.stage_directory()?;
+            let old = restorer.directory_with(Subject::Customer(name))?;
             whole(&old, restorer.find_customer(&old, name)?)?;
         }
         (None, Some(name), _) if !names_mail => {
-            let old = restorer.stage_directory()?;
+            let old = restorer.directory_with(Subject::Domain(name))?;
             whole(&old, restorer.find_domain(&old, name)?)?;
         }
         (None, None, Some(name)) => {
@@ -127,9 +128,8 @@ pub(crate) fn import(
     owner: Owner,
     request: &wire::ImageImport,
 ) -> Result<(), Error> {
-    let dry_run = request.dry_run;
-    run.progress.lock().dry_run = dry_run;
-    let restorer = Restorer { dry_run, ..Restorer::new(run, live, by, None)? };
+    run.progress.lock().dry_run = request.dry_run;
+    let restorer = Restorer::new(run, live, by, None)?;
     let find = |name: &str| {
         let found = live.mail.directory().read().customer_named(name).map(|one| one.id);
         found.ok_or_else(|| Error::Invalid(format!("there is no customer '{name}' to import into")))
@@ -149,9 +149,19 @@ impl<'a> Restorer<'a> {
         backup: Option<&str>,
     ) -> Result<Restorer<'a>, Error> {
         let manifest = run.select(backup)?;
-        require_format(&manifest)?;
         live.wait(live.mail.peers().directory_barrier())??;
-        Ok(Restorer { parts: run.parts(&manifest)?, run, live, by, manifest, dry_run: false })
+        Restorer::of(run, live, by, manifest)
+    }
+
+    fn of(
+        run: &'a Run,
+        live: &'a Live,
+        by: &'a Requester,
+        manifest: Manifest,
+    ) -> Result<Restorer<'a>, Error> {
+        require_format(&manifest)?;
+        let dry_run = run.progress.lock().dry_run;
+        Ok(Restorer { parts: run.parts(&manifest)?, run, live, by, manifest, dry_run, later: Vec::new() })
     }
 
     /// Like [`Restorer::new`], but the default for a subject that the server lacks is the newest backup
@@ -168,24 +178,47 @@ impl<'a> Restorer<'a> {
         };
         live.wait(live.mail.peers().directory_barrier())??;
         let exists = subject.exists_in(&live.mail.directory().read());
-        if exists {
+        let is_claim = subject.is_claim_in(&live.mail.directory().read());
+        if exists && !is_claim {
             return Restorer::new(run, live, by, None);
         }
         let all = run.repository.backups()?;
         run.cache.sync(&run.repository)?;
         let run: &'a Run = run;
+        let is_absent = |(id, created_ms): (u64, u64)| {
+            let account = live.mail.directory().read().peek_account(AccountId(id));
+            account.is_none_or(|account| account.created_ms != created_ms)
+        };
         let mut searched = BTreeSet::new();
+        let mut later = Vec::new();
         for found in all {
-            let manifest = found.manifest?;
-            require_format(&manifest)?;
-            let restorer = Restorer { parts: run.parts(&manifest)?, run, live, by, manifest, dry_run: false };
+            let mut restorer = Restorer::of(run, live, by, found.manifest?)?;
             let is_other_directory = searched.insert(restorer.parts.first().map(|part| part.root));
-            if is_other_directory && restorer.contains(subject)? {
+            if is_other_directory && restorer.contains(&restorer.directory_with(subject)?, subject)? {
                 run.progress.lock().backup = Some(restorer.manifest.id.clone());
-                return Ok(restorer);
+                return Ok(Restorer { later, ..restorer });
             }
+            restorer.parts.retain(|part| part.account.is_some_and(is_absent));
+            restorer.parts.shrink_to_fit();
+            later.push(restorer);
+        }
+        // The claim itself may be meant, or a customer that had no domain.
+        if is_claim || matches!(subject, Subject::Customer(_)) {
+            let manifest = run.repository.manifest(None)?;
+            run.progress.lock().backup = Some(manifest.id.clone());
+            return Restorer::of(run, live, by, manifest);
         }
         Err(Error::NotFound(format!("the repository has no backup with the {subject}")))
+    }
+
+    /// A later backup with other data of an account. The account was deleted by then, and that could not
+    /// be undone in the directory of that backup.
+    fn later_with(&self, part: &Part) -> Option<(&Restorer<'a>, &Part)> {
+        let newest = self.later.iter().find_map(|later| {
+            let found = later.parts.iter().find(|other| other.account == part.account)?;
+            Some((later, found))
+        });
+        newest.filter(|(_, found)| found.root != part.root)
     }
 
     fn part(&self, account: AccountId) -> Option<&Part> {
@@ -212,7 +245,7 @@ impl<'a> Restorer<'a> {
                 self.manifest.id
             )));
         };
-        let directory = self.stage_directory()?;
+        let directory = self.directory_with(Subject::Account(name))?;
         Ok((self.find_account(&directory, name)?, Some(Box::new(directory))))
     }
 
@@ -255,8 +288,13 @@ impl<'a> Restorer<'a> {
                 "the account awaits its data; an operator must restore it whole first".into(),
             ));
         }
-        if let Some(part) = self.part(old) {
-            match self.mail(part, live, selection) {
+        if let Some(own) = self.part(old) {
+            let (source, part) = self.later_with(own).unwrap_or((self, own));
+            if source.manifest.id != self.manifest.id {
+                let note = format!("its mail comes from the later backup {}", source.manifest.id);
+                self.run.left_out(&own.name, note);
+            }
+            match source.mail(part, live, selection) {
                 Err(error @ (Error::Problems(_) | Error::Mail(estafette_mailstore::Error::Refused(_)))) => {
                     self.run.problem(&part.name, error);
                     return Ok(());

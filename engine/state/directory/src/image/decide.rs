@@ -10,10 +10,12 @@ use crate::hosting::decide::restore::records;
 use crate::hosting::{DeletedAccount, DeletedDomain, DeletionNote};
 use crate::model::{HostedDomain, PlanFields, PlanId, Prefix};
 use crate::refusal::Refusal;
+use crate::roles::Resale;
 use crate::store::image::Image;
 use crate::store::table::{Lifetime, Owner, Restore};
 use crate::store::tables::{Record, RecordName};
 use estafette_types::{AccountId, DomainId, Username};
+use std::collections::BTreeSet;
 
 fn require(condition: bool) -> Result<(), Refusal> {
     if condition { Ok(()) } else { Err(Refusal::NotAllowed) }
@@ -87,7 +89,11 @@ impl<'a> Draft<'a> {
         }
         self.audit.object.clone_from(&customer.name);
         self.stage_records(Owner::Customer(customer.id), image)?;
+        let id = customer.id;
         self.put(customer);
+        if let Some(reseller) = self.directory.last_reseller(id) {
+            self.put(Record::Resale(id, Resale { reseller, suspended: BTreeSet::new() }));
+        }
         Ok(())
     }
 
@@ -176,7 +182,11 @@ impl<'a> Draft<'a> {
         require(!directory.is_erased(owner))?;
         let keys = directory.names_of(owner, |_, restore| restore == Restore::Copied);
         let mut set_aside = Vec::new();
-        for record in records(image)? {
+        for mut record in records(image)? {
+            // An image has no authors, because their IDs may name other accounts here.
+            if let Record::DomainJournal(_, journal) = &mut record {
+                journal.author = None;
+            }
             let name = record.name().filter(|name| !directory.has_record(name)).ok_or(Refusal::NotAllowed)?;
             // The keys of these tables are found through indexes that a staged owner is not in.
             require(match &record {

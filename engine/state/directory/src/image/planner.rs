@@ -13,7 +13,7 @@ use crate::store::references::IdMap;
 use crate::store::table::Owner;
 use crate::store::tables::Directory;
 use crate::view::View;
-use estafette_types::{AccountId, CustomerId, DomainId, LocalPart};
+use estafette_types::{AccountId, CustomerId, Domain, DomainId, LocalPart};
 use std::collections::BTreeSet;
 
 const NAME_CUSTOMER: &str = "use --customer to name the customer from whom you have the image";
@@ -36,6 +36,8 @@ pub struct RestoreRequest {
 /// The commands of a restore, and its report. An entry of the report is an object and a text in English.
 #[derive(Debug, Default)]
 pub struct RestorePlan {
+    /// The names that the claims of other customers must [give up](crate::ClaimChange::Displace) first.
+    pub displaced: Vec<Domain>,
     /// The steps to propose, in this order.
     pub steps: Vec<InstallStep>,
     /// The accounts whose mail is restored: their IDs in the backup and in the live directory.
@@ -152,7 +154,15 @@ impl Planner<'_> {
         }
     }
 
-    /// The live domain that is `domain` or stands for it; `None` if its name is free.
+    /// Whether `domain` returns with its proof, and only the claim of another customer holds its `name`.
+    pub(super) fn displaces_claim(&self, domain: &HostedDomain, name: &Domain) -> bool {
+        // If an import names no customer, the claim may have been entered for the owner of the image.
+        let is_owner_known = !self.request.is_import || self.request.customer.is_some();
+        let customer = self.ids.customer(domain.customer);
+        is_owner_known && !self.old.is_unproven(domain) && self.now.read().has_rival_claim(name, customer)
+    }
+
+    /// The live domain that is `domain` or stands for it; `None` if its name is free, or will be.
     fn find_domain(&mut self, domain: &HostedDomain) -> Result<Option<DomainId>, RestoreError> {
         let now = self.now.read();
         if let Some(id) = self.ids.domain(domain.id) {
@@ -164,6 +174,9 @@ impl Planner<'_> {
             };
         }
         let Some(live) = now.domain_named(&domain.name) else { return Ok(None) };
+        if self.displaces_claim(domain, &domain.name) {
+            return Ok(None);
+        }
         if self.ids.customer(domain.customer) != Some(live.customer) {
             let advice = "if it is the same owner, restore each account with --account and --into";
             let advice = if self.request.is_import { NAME_CUSTOMER } else { advice };

@@ -19,7 +19,7 @@ use crate::store::table::Owner;
 use crate::store::tables::Record;
 use crate::{Ownership, ProofMethod};
 use estafette_record::encode;
-use estafette_types::{AccountId, CustomerId, DomainId, ShardId};
+use estafette_types::{AccountId, CustomerId, Domain, DomainId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The size at which a step is complete. Its last account or record may take it beyond.
@@ -133,6 +133,10 @@ impl Planner<'_> {
         if now.customer_named(&customer.name).is_some() {
             customer.name = format!("{}-{}", customer.name, customer.id.0);
             self.leave_out(owner, format!("another customer has its name, so it is named {}", customer.name));
+        }
+        let was_resold = self.old.reseller_of(id).is_some() && !self.request.is_import;
+        if was_resold && now.last_reseller(customer.id).is_none() {
+            self.leave_out(owner, "it returns without a reseller; see `estafette reseller assign`");
         }
         let fields = &self.old.plan(self.old.customer(id)?.plan)?.fields;
         let live =
@@ -301,6 +305,19 @@ impl Planner<'_> {
         }
     }
 
+    /// Whether a domain that returns can have a name. If a claim must give way for that, the plan says so.
+    fn take_name(&mut self, domain: &HostedDomain, name: &Domain) -> bool {
+        if !self.displaces_claim(domain, name) {
+            return !self.now.read().is_local_domain(name);
+        }
+        self.plan.displaced.push(name.clone());
+        self.leave_out(
+            Owner::Domain(domain.id),
+            format!("it takes {name} from the claim of another customer"),
+        );
+        true
+    }
+
     /// Stages a domain without its accounts, and returns its live ID.
     fn domain(&mut self, old: &HostedDomain) -> Result<DomainId, RestoreError> {
         let owner = Owner::Domain(old.id);
@@ -321,9 +338,10 @@ impl Planner<'_> {
         }
         let id = domain.id;
         let mut names = vec![domain.name.clone()];
+        self.take_name(old, &domain.name);
         let mut records = Vec::from_iter(all);
         records.retain_mut(|record| match record {
-            Record::DomainAlias(name, _) if self.now.read().is_local_domain(name) || names.contains(name) => {
+            Record::DomainAlias(name, _) if names.contains(name) || !self.take_name(old, name) => {
                 self.problem(owner, format!("its domain alias {name} now belongs to another domain"));
                 false
             }

@@ -7,18 +7,22 @@
 
 use super::is_imaged;
 use super::review::member_key;
+use crate::FORMAT_V0_2;
 use crate::decide::Draft;
 use crate::hosting::{Place, places_in};
-use crate::model::Destination;
+use crate::model::{Destination, Role};
 use crate::store::table::Owner;
 use crate::store::tables::{Directory, Record, RecordName};
 use estafette_record::{Decode, Encode, encode};
-use estafette_types::{AccountId, Domain, DomainId};
+use estafette_types::{AccountId, CustomerId, Domain, DomainId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 /// Numbers by the digests of their keys. A fact that is merely true has the number 0.
 type Facts = BTreeMap<u64, u64>;
+
+/// The key of the fact that names the reseller of a customer.
+const RESELLER: &str = "reseller";
 
 /// The state of an owner at its latest deletion. Times are log times.
 #[rustfmt::skip]
@@ -162,6 +166,14 @@ impl Directory {
         self.tombstones.range(domains).any(|(_, tombstone)| tombstone.facts.contains_key(&fact))
     }
 
+    /// The reseller that a purged customer had last, if that still exists. A customer from elsewhere gets a
+    /// new ID, and so has none.
+    pub(super) fn last_reseller(&self, customer: CustomerId) -> Option<AccountId> {
+        let tombstone = self.tombstones.get(&Owner::Customer(customer))?;
+        let id = AccountId(*tombstone.facts.get(&digest(RESELLER))?);
+        self.account(id).is_some_and(|account| account.role == Role::Reseller).then_some(id)
+    }
+
     /// The tombstone of an owner in the directory `old`.
     pub(super) fn tombstone_for(&self, old: &Directory, owner: Owner) -> Option<&Tombstone> {
         self.tombstones.get(&owner).filter(|tombstone| Some(tombstone.created_ms) == old.creation_of(owner))
@@ -190,6 +202,12 @@ impl Draft<'_> {
             facts.insert(place_digest(id, &reference.place), 0);
         }
         facts.extend(review.facts);
+        // A replica with version 0.1.0 would write the tombstone without this fact.
+        if let Owner::Customer(id) = owner
+            && self.directory.format() >= FORMAT_V0_2
+        {
+            facts.extend(self.directory.reseller_of(id).map(|reseller| (digest(RESELLER), reseller.0)));
+        }
         let tombstone =
             Tombstone { created_ms, deleted_ms: self.time_ms, restored_ms: None, with_domain, facts };
         self.put(Record::Tombstone(owner, tombstone));

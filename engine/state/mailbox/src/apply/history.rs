@@ -18,7 +18,8 @@ use crate::messages::Placed;
 use crate::page::Page;
 use crate::pages::Pages;
 use crate::read;
-use crate::rows::{MessageState, NameRow};
+use crate::rows::{MessageState, NameRow, SpecialUse};
+use estafette_record::format::FORMAT_V0_2;
 use estafette_types::{EmailId, MailboxId, MailboxName, Uid, UidSet};
 use std::collections::BTreeSet;
 
@@ -60,7 +61,7 @@ impl Applier<'_> {
         let dropped = std::mem::take(&mut self.dropped);
         let names = self.former_names();
         if self.limits().is_none() {
-            return names.iter().try_for_each(|(mailbox, name)| self.discard_name(*mailbox, name));
+            return names.iter().try_for_each(|(mailbox, name, _)| self.discard_name(*mailbox, name));
         }
         // Every dropped email has left a version.
         let Some(limits) = self.limits().filter(|_| !versions.is_empty() || !names.is_empty()) else {
@@ -68,8 +69,8 @@ impl Applier<'_> {
         };
         let before = Head::read(&*self.tx, self.at)?;
         let mut head = before;
-        for (mailbox, name) in names {
-            self.keep_name(&mut head, mailbox, &name)?;
+        for (mailbox, name, special_use) in names {
+            self.keep_name(&mut head, mailbox, &name, special_use)?;
         }
         self.keep(&mut head, &limits, &dropped)?;
         for part in versions.chunks(ENTRY_VERSIONS_MAX) {
@@ -108,16 +109,17 @@ impl Applier<'_> {
         Ok(())
     }
 
-    /// The mailboxes whose names were written, with the names that they had before the command.
-    fn former_names(&self) -> Vec<(MailboxId, MailboxName)> {
+    /// The mailboxes whose names were written, with their names and special uses before the command.
+    fn former_names(&self) -> Vec<(MailboxId, MailboxName, Option<SpecialUse>)> {
         let mut names = Vec::new();
         let mut named = BTreeSet::new();
         for change in &self.changes {
-            if let Change::Name { name, old: Some(NameRow { mailbox: Some(mailbox), .. }), .. } = change
+            if let Change::Name { name, old: Some(NameRow { mailbox: Some(mailbox), special_use }), .. } =
+                change
                 && !name.is_hidden()
                 && named.insert(*mailbox)
             {
-                names.push((*mailbox, name.clone()));
+                names.push((*mailbox, name.clone(), *special_use));
             }
         }
         names
@@ -158,7 +160,13 @@ impl Applier<'_> {
     }
 
     /// Records the former name of a mailbox, unless it still has that name.
-    fn keep_name(&mut self, head: &mut Head, mailbox: MailboxId, name: &MailboxName) -> Result<(), Abort> {
+    fn keep_name(
+        &mut self,
+        head: &mut Head,
+        mailbox: MailboxId,
+        name: &MailboxName,
+        special_use: Option<SpecialUse>,
+    ) -> Result<(), Abort> {
         if self.mailbox_named(name)? == Some(mailbox) {
             return Ok(());
         }
@@ -169,7 +177,9 @@ impl Applier<'_> {
                 None => return Ok(()),
             },
         };
-        self.enqueue(head, Record::Name { mailbox, name: name.clone(), created_ms, keywords });
+        let is_deleted = keywords.is_some();
+        let special_use = special_use.filter(|_| is_deleted && self.cluster_format >= FORMAT_V0_2);
+        self.enqueue(head, Record::Name { mailbox, name: name.clone(), created_ms, keywords, special_use });
         Ok(())
     }
 

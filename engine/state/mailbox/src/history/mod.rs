@@ -30,7 +30,7 @@ use crate::key::{AccountRef, Kind, Parsed, after};
 use crate::page::Page;
 use crate::pages::Paged;
 use crate::read::{self, damaged};
-use crate::rows::MessageState;
+use crate::rows::{MessageState, SpecialUse};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{Read, Row};
 use estafette_types::{EmailId, MailboxId, MailboxName};
@@ -281,6 +281,9 @@ pub(crate) enum Record {
         #[n(2)] created_ms: u64,
         /// The encoded keyword table, if the mailbox was deleted.
         #[cbor(n(3), with = "as_bytes")] keywords: Option<Vec<u8>>,
+        /// The special use with which the mailbox was deleted. It is `None` before the cluster format of
+        /// version 0.2 is active.
+        #[n(4)] special_use: Option<SpecialUse>,
     },
     /// A document, whose content is stored under the sequence number of the entry.
     #[n(3)] Document(#[n(0)] PastDocument),

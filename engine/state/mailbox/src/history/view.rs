@@ -38,6 +38,8 @@ pub struct PastMailbox {
     pub name: MailboxName,
     /// Its ID and name now. If it was deleted, those of a newer mailbox with the same name, if any.
     pub current: Option<(MailboxId, MailboxName)>,
+    /// The special use with which it was deleted; `None` if it still exists.
+    pub lost_use: Option<SpecialUse>,
 }
 
 /// Where a listed message is now.
@@ -135,7 +137,7 @@ impl History {
             }
             if moment.is_none_or(|time_ms| row.created_ms <= time_ms) {
                 let current = Some((found.mailbox, name.clone()));
-                mailboxes.insert(found.mailbox, PastMailbox { name: name.clone(), current });
+                mailboxes.insert(found.mailbox, PastMailbox { name: name.clone(), current, lost_use: None });
             }
             live.insert(name, found.mailbox);
         }
@@ -143,13 +145,14 @@ impl History {
         let names = Queue::Names.range(at, head.extent(Queue::Names).first, u64::MAX);
         for row in rows.scan(Family::Row, names, Direction::Backward)? {
             let (sequence, Entry { time_ms: until_ms, record }) = Entry::of(&row?)?;
-            let Record::Name { mailbox, name, created_ms, keywords } = record else { continue };
+            let Record::Name { mailbox, name, created_ms, keywords, special_use } = record else { continue };
             if keywords.is_some() {
                 deletions.insert(mailbox, sequence);
             }
             if moment.is_none_or(|time_ms| (created_ms..until_ms).contains(&time_ms)) {
-                let past =
-                    mailboxes.entry(mailbox).or_insert(PastMailbox { name: name.clone(), current: None });
+                // The deletion of a mailbox is its last change, and is read first.
+                let deleted = PastMailbox { name: name.clone(), current: None, lost_use: special_use };
+                let past = mailboxes.entry(mailbox).or_insert(deleted);
                 // The first change after the moment is read last.
                 if moment.is_some() {
                     past.name = name;

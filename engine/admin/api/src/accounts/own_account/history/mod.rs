@@ -120,7 +120,7 @@ impl Selection {
     /// The mailbox of a message. INBOX stands in for a deleted one whose name is no longer known.
     fn mailbox_of(&self, message: &PastMessage) -> PastMailbox {
         let known = self.history.mailboxes().get(&message.mailbox).cloned();
-        known.unwrap_or_else(|| PastMailbox { name: MailboxName::inbox(), current: None })
+        known.unwrap_or_else(|| PastMailbox { name: MailboxName::inbox(), current: None, lost_use: None })
     }
 
     /// Like [`Selection::named`], but only a message that has been restored may be gone.

@@ -1,6 +1,6 @@
 //! Restores past messages. A restore only adds what is missing, so it can always be repeated.
 
-use super::{Scope, commit, cursor, messages};
+use super::{Scope, commit, cursor, execute, messages};
 use crate::http::extract::{Authorized, JsonBody};
 use crate::router::{Route, routes};
 use crate::{Api, ApiError};
@@ -9,8 +9,8 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_mailbox::{
-    CurrentLocation, Flags, HISTORY_ITEMS_MAX, History, HistoryAction, HistoryPage, MailboxName, PastMailbox,
-    SEPARATOR,
+    AccountRef, Action, CurrentLocation, Flags, HISTORY_ITEMS_MAX, History, HistoryAction, HistoryPage,
+    MailboxName, PastMailbox, Refusal, SEPARATOR, SpecialUse,
 };
 use estafette_storage::{Direction, Store};
 use estafette_types::{AccountId, EmailId};
@@ -27,6 +27,15 @@ pub(crate) fn routes() -> Vec<Route> {
 /// A mailbox that must exist, and an email for it.
 type Step = (MailboxName, Option<(EmailId, Flags)>);
 
+/// The work of one request.
+struct Plan {
+    /// The deleted mailboxes that return with a special use, parents first.
+    special: Vec<(MailboxName, SpecialUse)>,
+    steps: Vec<Step>,
+    /// The position at which the next request continues.
+    next: Option<u64>,
+}
+
 fn target(past: &PastMailbox, into: Option<&MailboxName>) -> Result<MailboxName, ApiError> {
     Ok(match (into, &past.current) {
         (Some(parent), _) => MailboxName::parse(&format!("{parent}{SEPARATOR}{}", past.name))?,
@@ -35,12 +44,21 @@ fn target(past: &PastMailbox, into: Option<&MailboxName>) -> Result<MailboxName,
     })
 }
 
-/// Returns the steps of one request, and the position at which the next one continues.
-fn plan(
-    store: &Store,
-    scope: Scope,
-    input: &wire::HistoryRestore,
-) -> Result<(Vec<Step>, Option<u64>), ApiError> {
+/// The deleted mailboxes with a special use that `steps` create, also as the parents of others.
+fn special_mailboxes(history: &History, steps: &[Step]) -> Vec<(MailboxName, SpecialUse)> {
+    let mut special = Vec::new();
+    for past in history.mailboxes().values().filter(|past| past.current.is_none()) {
+        if let Some(special_use) = past.lost_use
+            && steps.iter().any(|(name, _)| *name == past.name || name.is_below(&past.name))
+        {
+            special.push((past.name.clone(), special_use));
+        }
+    }
+    special.sort_by_key(|(name, _)| name.as_str().len());
+    special
+}
+
+fn plan(store: &Store, scope: Scope, input: &wire::HistoryRestore) -> Result<Plan, ApiError> {
     let into = input.into.as_deref().map(MailboxName::parse).transpose()?;
     let mut selection = scope.open(store, input.at_ms, input.deleted_since_ms)?;
     let HistoryPage { messages, next } = match &input.messages {
@@ -73,7 +91,23 @@ fn plan(
             }
         }
     }
-    Ok((steps, next))
+    let special = if into.is_none() { special_mailboxes(&selection.history, &steps) } else { Vec::new() };
+    Ok(Plan { special, steps, next })
+}
+
+/// Creates a mailbox with a special use, unless another one has taken its name or its use.
+async fn create_special(
+    api: &Api,
+    at: AccountRef,
+    name: MailboxName,
+    special_use: SpecialUse,
+) -> Result<(), ApiError> {
+    let create = Action::Create { name: name.clone(), special_use: Some(special_use) };
+    match execute(api, at, create).await {
+        Ok(_) => execute(api, at, Action::Subscribe { name, subscribed: true }).await.map(drop),
+        Err(ApiError::Mail(Refusal::Exists | Refusal::UseTaken)) => Ok(()),
+        Err(error) => Err(error),
+    }
 }
 
 /// Handles [`op::RestorePastMessages`].
@@ -84,7 +118,11 @@ async fn restore(
 ) -> Result<Json<wire::HistoryRestored>, ApiError> {
     let scope = Scope::of(&api, account).await?;
     let reset_flags = input.reset_flags;
-    let (steps, next) = messages::scan(&api, scope.at, move |mail| plan(mail.store(), scope, &input)).await?;
+    let Plan { special, steps, next } =
+        messages::scan(&api, scope.at, move |mail| plan(mail.store(), scope, &input)).await?;
+    for (name, special_use) in special {
+        create_special(&api, scope.at, name, special_use).await?;
+    }
     let mut restored = 0;
     for part in steps.chunks(STEPS_MAX) {
         let mut mailboxes: Vec<(MailboxName, Vec<(EmailId, Flags)>)> = Vec::new();
