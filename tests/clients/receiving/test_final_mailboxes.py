@@ -9,6 +9,7 @@ import threading
 import pytest
 
 import mail
+from api import metrics
 from jmap import Jmap, held
 from nodes import Server
 from tenants import Tenant, call, console, home
@@ -196,19 +197,59 @@ def test_the_address_test_agrees_with_smtp_on_full_mailboxes(server, ours):
         assert mail.wait_for(lambda room=room: answers_with(room), "a mailbox without arrivals") == answer
 
 
-def test_expiry_tells_the_owner_and_only_an_authenticated_sender(new_server):
+def test_a_copy_expires_only_if_its_sender_gets_a_dsn(new_server):
     server = new_server(accounts=1, config=settings(queue='lifetime = "2s"\n'))
     ours = Tenant(server)
     forged = ours.create("carl")
     fill(server, ours.ann)
-    address = lead(server, "forward", ours.ann, ours.create("dora"))
-    send(mail.smtp(server), forged["address"], [address])
-    submit(server, ours.bob, [address])
-    mail.wait_for(lambda: not queued(server, address), "the expiry")
+    addresses = [lead(server, route, ours.create(f"by-{route}"), ours.ann) for route in ROUTES]
+    detailed = {"address": ours.ann["address"].replace("@", "+detail@")}
+    addresses.append(lead(server, "alias", ours.create("by-detail"), detailed))
+    addresses.append(lead(server, "group", ours.create("by-list"), ours.ann))
+    server.command("account", "mailing-list", addresses[-1], "--enabled", "yes")
+    for address in addresses:
+        send(mail.smtp(server), forged["address"], [address])
+    send(mail.lmtp(server), forged["address"], [addresses[0]])
+    send(mail.smtp(server), "", [addresses[0]], author=OUTSIDER)
+
+    team = ours.create("team", kind="team")
+    fill(server, team)
+    send(mail.smtp(server), forged["address"], [lead(server, "alias", ours.create("by-team"), team)])
+
+    last = lead(server, "alias", ours.create("dora"), ours.ann)
+    submit(server, ours.bob, [last])
+    mail.wait_for(lambda: not queued(server, last), "the expiry")
     assert len(stored(server, ours.ann, subject="could not be delivered")) == 1
     assert ["Mailbox full" in str(message) for message in stored(server, ours.bob, subject="")] == [True]
-    assert stored(server, forged, subject="") == stored(server, ours.ann) == []
-    assert len(search(server, "status=bounced", ours.ann)) == 2
+    assert len(search(server, "status=bounced", ours.ann)) == 1
+    mail.wait_for(lambda: metrics(server)["estafette_queue_oldest_entry_age_seconds"] == 0, "the age of the queue")
+
+    for account in (ours.ann, team):
+        console(server, "PATCH", home(account), {"quota": 1_000_000})
+    mail.wait_for(lambda: not console(server, "GET", "/queue")["items"], "the deliveries")
+    assert len(stored(server, ours.ann)) == len(addresses) + 2 and stored(server, forged, subject="") == []
+    assert len(search(server, "search=hello&status=bounced")) == 1
+
+
+def test_mail_that_nobody_would_get_is_deferred_once_no_copy_can_wait(server, ours):
+    fill(server, ours.ann)
+    carl = ours.create("carl")
+    assert rules(server, carl, f'redirect "{ours.ann["address"]}";')[0] == 200
+    await_directory(server)
+    for _ in range(3):
+        send(mail.lmtp(server), OUTSIDER, [carl["address"]], "early", text=LARGE * 8)
+    for connect, others in (mail.smtp, []), (mail.lmtp, []), (mail.smtp, [ours.bob["address"]]):
+        with pytest.raises(smtplib.SMTPDataError, match="4.2.2"):
+            send(connect(server), OUTSIDER, [carl["address"], *others])
+
+    # An authenticated sender gets a DSN instead, and one member does not stop a group.
+    submit(server, ours.bob, [carl["address"]])
+    mail.wait_for(lambda: stored(server, ours.bob, subject="Undelivered"), "the DSN")
+    assert len(stored(server, ours.ann, subject="could not be delivered")) == 1
+    send(mail.smtp(server), OUTSIDER, [lead(server, "alias", ours.bob, ours.ann)], "group")
+    assert len(stored(server, ours.bob, subject="group")) == 1
+    mail.wait_for(lambda: search(server, "search=group&status=bounced", ours.ann), "the log")
+    console(server, "POST", "/queue/actions", {"action": "delete", "destination": ours.name})
 
 
 def test_a_dead_destination_is_logged(server, ours, theirs):

@@ -18,6 +18,8 @@ from jmap import Jmap, held
 from nodes import Cluster, Server
 from tenants import Tenant, call, console, home
 from test_filter import await_directory
+from test_leavers import left
+from test_message_log import search
 from test_relay import Relay, queued, settings
 from test_user_rules import rules
 
@@ -340,11 +342,74 @@ def test_two_servers_whose_journals_point_at_each_other_come_to_rest(node, relay
         firm.archive = other.bob["address"]
         firm.set(firm.archive)
     receive(node, [here.ann["address"]], "ping")
-    for firm, other in ((here, there), (there, here)):
-        (report,) = firm.reports("ping")
-        with mail.smtp(other.server) as client:
-            client.sendmail("", [firm.archive], report.raw)
-    assert len(inbox(node, here.bob)) == 1 and len(here.reports("ping")) == 1
+    for count in (1, 2):
+        for firm, other in ((here, there), (there, here)):
+            reports = firm.reports("ping")
+            assert len(reports) == count
+            with mail.smtp(other.server) as client:
+                client.sendmail("", [firm.archive], reports[-1].raw)
+    assert len(inbox(node, here.bob)) == 1 and len(here.reports("ping")) == 2
+
+
+def test_a_copied_token_keeps_no_delivered_message_from_the_journal(node, relay):
+    firm = Firm(node, relay)
+    receive(node, [firm.ann["address"]], "seen")
+    token = f"X-Journal-Token: {email.message_from_bytes(firm.reports('seen')[0].raw)['X-Journal-Token']}\r\n"
+    receive(node, [firm.bob["address"]], "disguised", fields=f"X-MS-Journal-Report:\r\n{token}")
+    assert len(inbox(node, firm.bob)) == len(firm.reports("disguised")) == 1
+    receive(node, [firm.bob["address"]], "loop", fields=f"X-MS-Journal-Report:\r\n{token}{token}")
+    assert len(inbox(node, firm.bob)) == 1 and firm.reports("loop") == []
+    mail.wait_for(lambda: search(node, "search=loop&status=discarded", firm.bob), "the log")
+
+
+def test_refused_reports_can_be_discarded_alone(node, relay):
+    firm = Firm(node, relay)
+    relay.answers[firm.archive] = ["450 4.2.0 Not now"] * 10_000
+    receive(node, [firm.ann["address"]], "later")
+    firm.await_delay(1)
+    discard = "journal", "discard", firm.name, "--refused", "--yes"
+    assert "discarded: 0" in node.command(*discard).stdout
+    firm.refuse()
+    mail.wait_for(lambda: firm.state()["waiting"]["last_reply"] == REFUSAL, "the refusal")
+    assert "discarded: 1" in node.command(*discard).stdout and firm.state()["waiting"]["reports"] == 0
+
+
+def test_an_erasure_deletes_the_waiting_reports_that_concern_nobody_else(node, relay):
+    firm = Firm(node, relay)
+    ann, bob = firm.ann["address"], firm.bob["address"]
+    firm.refuse()
+    receive(node, [ann], "to ann")
+    submit(node, firm.ann, ["far@far.test"], "from ann")
+    receive(node, [ann, bob], "to both")
+    receive(node, [bob], "to bob")
+    firm.await_delay(4)
+    # The reports keep their account when they follow the journal.
+    firm.archive = f"second.{firm.archive}"
+    firm.refuse()
+    firm.set(firm.archive)
+    mail.wait_for(lambda: [entry["recipients"][0]["address"] for entry in queued(node)].count(firm.archive) == 4, "the transfer")
+    node.command("erase", "account", ann, "--confirm", ann)
+    relay.answers[firm.archive].clear()
+    assert [len(firm.reports(subject)) for subject in ("to ann", "from ann", "to both", "to bob")] == [0, 0, 1, 1]
+
+
+def test_a_journal_is_listed_among_the_settings_of_its_author(node, relay):
+    firm = Firm(node, relay, journal=False)
+    archivist, vault = firm.create("archivist"), firm.create("vault")
+    wanted = {"archive": vault["address"]}
+    listed = {(firm.name, "journal", vault["address"])}
+    node.command("domain", "delegate", "set", firm.name, archivist["address"], "--rights", "journal")
+    await_directory(node)
+    assert call(node, archivist, "PUT", firm.path, wanted)[0] == 200 and left(node, firm) == set()
+    assert vault["address"] in node.command("domain", "delegate", "remove", firm.name, archivist["address"]).stdout
+    console(node, "DELETE", f"{home(archivist)}?confirm={archivist['username']}&purge=true")
+    assert left(node, firm) == listed
+
+    assert call(node, firm.admin, "PUT", firm.path, wanted)[0] == 200 and left(node, firm) == set()
+    output = node.command("account", "take-back", firm.admin["username"], "--yes").stdout
+    assert f"review: {firm.name}: journal {vault['address']}" in output and left(node, firm) == listed
+    node.command("domain", "former-staff", "revoke", firm.name, "--kind", "journal")
+    assert firm.state()["archive"] is None
 
 
 def test_a_customer_proves_its_archive_and_reaches_no_closed_account(node, relay):

@@ -278,6 +278,24 @@ def test_requiretls_is_passed_on_or_bounces(internet, node, stranger):
         assert found == status and len(receiver.messages) == 1 and b"Secret" not in text, name
 
 
+def test_a_journal_report_inherits_requiretls(internet, stranger):
+    node = internet.server(count=1)
+    with internet.batch():
+        internet.mail_domain("partner.test", extensions=["REQUIRETLS"])
+        unverified = internet.mail_domain("unverified-vault.test", certificate=stranger.issue("other.test"))
+        cleartext = internet.mail_domain("cleartext-vault.test", certificate=None)
+        unaware = internet.mail_domain("unaware-vault.test")
+    node.command("journal", "set", node.domain, "archive@unverified-vault.test")
+    send(node, "partner.test")
+    arrival(unverified, "archive@unverified-vault.test")
+    send(node, "partner.test", options=["REQUIRETLS"], body="Secret\r\n")
+    assert "REQUIRETLS failure" in deferral(node, "archive@unverified-vault.test") and len(unverified.messages) == 1
+    node.command("journal", "set", node.domain, "archive@cleartext-vault.test")
+    assert "REQUIRETLS failure" in deferral(node, "archive@cleartext-vault.test") and not cleartext.messages
+    node.command("journal", "set", node.domain, "archive@unaware-vault.test")
+    assert arrival(unaware, "archive@unaware-vault.test").tls
+
+
 # --- results for TLS reports ---
 
 def test_each_result_is_reported_with_its_type(internet, stranger):

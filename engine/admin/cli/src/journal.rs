@@ -35,6 +35,9 @@ pub enum JournalCommand {
     Discard {
         /// The domain
         domain: String,
+        /// Delete only those whose last attempt has failed with a permanent error
+        #[arg(long)]
+        refused: bool,
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
@@ -71,11 +74,14 @@ impl JournalCommand {
                 let result = client.call(&op::RetryJournalReports { domain })?;
                 return report(context, result, "scheduled for immediate delivery");
             }
-            JournalCommand::Discard { domain, yes } => {
+            JournalCommand::Discard { domain, refused, yes } => {
                 if !yes {
-                    crate::confirm::ask(&format!("the waiting reports of {domain} never reach the archive"))?;
+                    let which = if refused { "refused" } else { "waiting" };
+                    crate::confirm::ask(&format!("the {which} reports of {domain} never reach the archive"))?;
                 }
-                return report(context, client.call(&op::DiscardJournalReports { domain })?, "discarded");
+                let query = wire::JournalDiscardQuery { refused };
+                let result = client.query(&op::DiscardJournalReports { domain }, &query)?;
+                return report(context, result, "discarded");
             }
         };
         context.output.fields(&journal, &FIELDS)?;

@@ -63,7 +63,7 @@ pub const METRICS: &[Metric] = &[
         MailFlow,
         "estafette_queue_oldest_entry_age_seconds",
         &[],
-        "Age of the oldest queue entry in the shards that this node leads, or 0 if there is none.",
+        "Age of the oldest queue entry in the shards that this node leads, or 0 if there is none. Copies that wait for a full mailbox do not count.",
     ),
     counter(
         Storage,

@@ -18,8 +18,9 @@ use std::sync::Arc;
 fn erased_recipients(erasure: &Erasure, names: &ErasedNames, entry: &Entry) -> Vec<u32> {
     let is_member = |id: AccountId| erasure.members.contains_key(&Owner::Account(id));
     let is_sender = matches!(&entry.reverse_path, ReversePath::Address(from) if names.has(&from.to_string()));
-    let is_own_report =
-        entry.journal_domain().is_some_and(|id| erasure.members.contains_key(&Owner::Domain(id)));
+    let is_own_report = entry.journal_domain().is_some_and(|id| {
+        erasure.members.contains_key(&Owner::Domain(id)) || entry.control.about.is_some_and(is_member)
+    });
     let is_own = is_own_report || entry.author().map_or(is_sender && entry.control.generated, is_member);
     let is_forwarded = |index: &u32| {
         entry.control.forwarders.get(index).is_some_and(|hops| {

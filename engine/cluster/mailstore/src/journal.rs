@@ -2,7 +2,7 @@
 
 use crate::{Clearance, Error, MailStore, NewQueueEntry, NewRecipient, PAGE_MAX, QueueClient};
 use estafette_directory::Archive;
-use estafette_model::{JournalBacklog, JournalReport, JournalScope};
+use estafette_model::{EntryInfo, JournalBacklog, JournalReport, JournalScope};
 use estafette_queue::{Command, EntryId, EntryKey, Filter};
 use estafette_raft::NewBlob;
 use estafette_types::{BodyType, DomainId, DsnNotify, ReversePath, ShardId};
@@ -16,6 +16,25 @@ pub struct Backlogs {
     pub by_domain: BTreeMap<DomainId, JournalBacklog>,
     /// The shards that have not answered, and whose reports are not counted.
     pub missing_shards: Vec<ShardId>,
+}
+
+/// Selects among the waiting reports of a journal.
+#[derive(Clone, Copy, Debug)]
+pub struct ReportSelection {
+    /// The domain of the journal.
+    pub domain: DomainId,
+    /// Reports that may hold mail beyond this scope are left out.
+    pub scope: JournalScope,
+    /// Whether to select only the reports whose last attempt has failed with a permanent error.
+    pub only_refused: bool,
+}
+
+impl ReportSelection {
+    fn matches(self, entry: &EntryInfo) -> bool {
+        let mut replies = entry.recipients.iter().filter_map(|to| to.last_reply.as_deref());
+        entry.journal.is_some_and(|report| report.domain == self.domain.0 && report.scope <= self.scope)
+            && (!self.only_refused || replies.any(|reply| reply.starts_with('5')))
+    }
 }
 
 impl NewQueueEntry {
@@ -85,8 +104,8 @@ impl MailStore {
         all
     }
 
-    /// Applies a command to each report of a domain in one shard, unless the report is beyond `scope`.
-    /// Returns the number of changed reports.
+    /// Applies a command to each selected report in one shard. Returns the number of changed reports, or
+    /// without a command that of the selected ones.
     ///
     /// # Errors
     /// If the shard is unavailable. Earlier reports then remain changed.
@@ -94,22 +113,22 @@ impl MailStore {
     pub async fn change_reports(
         &self,
         shard: ShardId,
-        domain: DomainId,
-        scope: JournalScope,
-        command: fn(EntryId) -> Command,
+        selection: ReportSelection,
+        command: Option<fn(EntryId) -> Command>,
     ) -> Result<u64, Error> {
         let queue = QueueClient::new(self.shards().clone());
-        let filter = Filter { journal: Some(domain), ..Filter::default() };
+        let filter = Filter { journal: Some(selection.domain), ..Filter::default() };
         let mut after = None;
         let mut changed = 0_u64;
         loop {
             let page = self.queue_select(shard, filter.clone(), after, PAGE_MAX).await?;
-            let reports = page.entries.iter().filter(|entry| {
-                entry.journal.is_some_and(|report| report.domain == domain.0 && report.scope <= scope)
-            });
+            let reports = page.entries.iter().filter(|entry| selection.matches(entry));
             let keys = reports.filter_map(|entry| entry.id.parse::<EntryKey>().ok());
-            let commands: Vec<Command> = keys.map(|key| command(key.id)).collect();
-            changed = changed.saturating_add(queue.execute(shard, commands).await?);
+            let count = match command {
+                Some(command) => queue.execute(shard, keys.map(|key| command(key.id)).collect()).await?,
+                None => keys.count() as u64,
+            };
+            changed = changed.saturating_add(count);
             after = page.next;
             if after.is_none() {
                 return Ok(changed);

@@ -79,7 +79,7 @@ pub use estafette_search_index::{
 };
 pub use indexer::IndexStatus;
 pub use install::Installation;
-pub use journal::Backlogs;
+pub use journal::{Backlogs, ReportSelection};
 pub use line_endings::LineEndings;
 pub use locator::{AccountLocator, locate, shard_move_id};
 pub use maildrop::MaildropSession;

@@ -5,11 +5,11 @@
 //! The queue has no index by age, so finding its oldest entry takes a scan. The result stays valid
 //! while that entry is queued, because new entries are younger. A shard is scanned again only after
 //! the entry has left, and at most for about 1% of the time. Until then the reported age is an
-//! upper bound.
+//! upper bound. Copies that wait for a full mailbox do not count, because some never expire.
 
 use crate::MailStore;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
-use estafette_queue::{Counters, EntryId, Error, read};
+use estafette_queue::{Counters, Entry, EntryId, Error, LocalAction, read};
 use estafette_storage::{Store, now_ms};
 use estafette_types::ShardId;
 use metrics::gauge;
@@ -27,8 +27,8 @@ const SCAN_BACKOFF_FACTOR: u32 = 100;
 /// The result of a scan.
 #[derive(Clone, Copy)]
 struct Oldest {
-    id: EntryId,
-    created_ms: u64,
+    /// The time of creation and the ID; `None` if no entry counts.
+    entry: Option<(u64, EntryId)>,
     next_scan: Instant,
 }
 
@@ -55,11 +55,11 @@ fn record(mail: &MailStore, previous: &OldestByShard) -> Result<OldestByShard, E
         let counters = read::counters(store, shard)?;
         total.add_all(&counters);
         if counters.entries > 0 {
-            let found = find_oldest(store, shard, previous.get(&shard).copied())?;
-            oldest.extend(found.map(|found| (shard, found)));
+            oldest.insert(shard, find_oldest(store, shard, previous.get(&shard).copied())?);
         }
     }
-    let age_ms = oldest.values().map(|entry| now_ms().saturating_sub(entry.created_ms)).max();
+    let entries = oldest.values().filter_map(|found| found.entry);
+    let age_ms = entries.map(|(created_ms, _)| now_ms().saturating_sub(created_ms)).max();
     gauge!("estafette_queue_entries").set(total.entries as f64);
     gauge!("estafette_queue_held_entries").set(total.held as f64);
     gauge!("estafette_queue_recipients").set(total.recipients as f64);
@@ -68,23 +68,32 @@ fn record(mail: &MailStore, previous: &OldestByShard) -> Result<OldestByShard, E
     Ok(oldest)
 }
 
-fn find_oldest(store: &Store, shard: ShardId, previous: Option<Oldest>) -> Result<Option<Oldest>, Error> {
+fn find_oldest(store: &Store, shard: ShardId, previous: Option<Oldest>) -> Result<Oldest, Error> {
     let started = Instant::now();
-    if let Some(previous) = previous
-        && (started < previous.next_scan || read::entry(store, shard, previous.id)?.is_some())
-    {
-        return Ok(Some(previous));
+    if let Some(previous) = previous {
+        let is_queued = match previous.entry {
+            Some((_, id)) => read::entry(store, shard, id)?.is_some(),
+            None => false,
+        };
+        if is_queued || started < previous.next_scan {
+            return Ok(previous);
+        }
     }
     let mut oldest = None;
     let mut after = None;
     loop {
         let page = read::list(store, shard, after, PAGE_ENTRIES)?;
-        oldest = page.iter().map(|(id, entry)| (entry.created_ms, *id)).chain(oldest).min();
+        let counted = page.iter().filter(|(_, entry)| !waits_for_mailbox(entry));
+        oldest = counted.map(|(id, entry)| (entry.created_ms, *id)).chain(oldest).min();
         after = page.last().map(|(id, _)| *id);
         if page.len() < PAGE_ENTRIES {
             break;
         }
     }
     let next_scan = started + started.elapsed().saturating_mul(SCAN_BACKOFF_FACTOR);
-    Ok(oldest.map(|(created_ms, id)| Oldest { id, created_ms, next_scan }))
+    Ok(Oldest { entry: oldest, next_scan })
+}
+
+fn waits_for_mailbox(entry: &Entry) -> bool {
+    entry.local_actions.values().any(|action| matches!(action, LocalAction::Wait(_)))
 }

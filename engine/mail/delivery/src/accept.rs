@@ -418,10 +418,11 @@ impl Acceptor {
         }
         let foreign = self.foreign(&incoming, &mut plan);
         self.examine(&incoming, &plan, &foreign).await;
-        // Filters and scripts may have waited, which must not shorten the time for delivery.
-        options.wait = self.shards().deadline();
         plan.drop_filtered();
         self.plan_relaying(&incoming, reception, &addressees, &mut plan);
+        Box::pin(self.defer_unkept(&incoming, reception, &mut plan)).await;
+        // Filters and scripts may have waited, which must not shorten the time for delivery.
+        options.wait = self.shards().deadline();
         let Cleared { clearance, reservation } = self.clear(&incoming, reception, &mut plan, &foreign);
         if self.directory().read().has_journals() {
             Box::pin(self.journal(&incoming, &options, &addressees, &mut plan)).await;

@@ -151,9 +151,9 @@ pub(crate) fn journal_token(directory: &View, domain: &Domain) -> String {
     token(&key, estafette_storage::now_ms() / 1000, &format!("postmaster@{}", domain.to_ascii()), b"")
 }
 
-/// Returns whether a message is a report of the journal of `domain`, or begins with one as its attachment,
-/// as does the report that another server's journal has made of it.
-pub(crate) fn has_journal_token(directory: &View, domain: &Domain, message: &NewBlob) -> bool {
+/// Counts the reports of the journal of `domain` with which a message begins: the message itself, its
+/// attachment, and so on. Whoever reads a report can copy its token, so the count must grant nothing.
+pub(crate) fn journal_rounds(directory: &View, domain: &Domain, message: &NewBlob) -> usize {
     let key = directory.data_key().derive(JOURNAL_KEY);
     let start = message.read(0..SEARCHED_BYTES).unwrap_or_default().concat();
     let now_seconds = estafette_storage::now_ms() / 1000;
@@ -162,7 +162,8 @@ pub(crate) fn has_journal_token(directory: &View, domain: &Domain, message: &New
         .filter_map(|at| {
             verify(&key, now_seconds, estafette_mime::fields(start.get(at..)?).next()?.value(), b"")
         })
-        .any(|address| address.domain == *domain)
+        .filter(|address| address.domain == *domain)
+        .count()
 }
 
 pub(crate) fn is_same(one: &Address, other: &Address) -> bool {

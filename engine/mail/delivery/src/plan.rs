@@ -234,6 +234,38 @@ impl Plan {
         self.settle(&counts.into_keys().collect::<Owners>(), Some(Problem::OverQuota));
     }
 
+    /// Returns the recipients that lead only to mailboxes with a quota, and that [`Plan::defer_full`] would
+    /// not defer, each with those accounts. Bcc copies do not count.
+    pub(crate) fn may_only_wait(&self) -> BTreeMap<usize, Vec<AccountId>> {
+        let named = || self.mailboxes.values().flatten().filter(|to| !to.is_bcc && to.filing.copy == 0);
+        let mut found: BTreeMap<usize, Vec<AccountId>> = BTreeMap::new();
+        for to in named().filter(|to| !to.can_defer && to.quota.is_some()) {
+            found.extend(to.owners.iter().map(|owner| (*owner, Vec::new())));
+        }
+        for to in named() {
+            for owner in &to.owners {
+                if to.quota.is_none() || to.relayed.is_some() {
+                    found.remove(owner);
+                } else if let Some(accounts) = found.get_mut(owner) {
+                    accounts.push(to.account);
+                }
+            }
+        }
+        let remote = self.outside.iter().filter(|(new, _)| !self.remote_bcc.contains(&new.address));
+        for owner in remote.flat_map(|(_, owners)| owners) {
+            found.remove(owner);
+        }
+        found
+    }
+
+    /// Removes all targets, so that the message is accepted and discarded.
+    pub(crate) fn discard(&mut self) {
+        self.mailboxes.clear();
+        self.outside.clear();
+        self.auto_replies.clear();
+        self.foreign_owners.clear();
+    }
+
     /// Returns the mailbox of an account, until the copies are expanded.
     pub(crate) fn mailbox_of(&self, account: AccountId) -> Option<&Mailbox> {
         let (shard, place) = self.known_mailboxes.get(&account)?;

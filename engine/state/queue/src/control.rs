@@ -31,7 +31,8 @@ pub struct Control {
     #[n(8)] pub author: Option<AccountId>,
     /// The forwarders of the remote recipients that the sender did not name.
     #[cbor(n(9), default)] pub forwarders: BTreeMap<u32, Forwarders>,
-    /// The account that a notice concerns. Its erasure cancels the notice; its hold or purge does not.
+    /// The account that a notice concerns, or the only one whose mail a journal report holds. Its erasure
+    /// cancels the entry; its hold or purge does not.
     #[n(10)] pub about: Option<AccountId>,
     /// For a DSN or a notice, the domain in whose customer's share of the outgoing connections it counts.
     /// It is set only from cluster format 4 on.

@@ -81,7 +81,9 @@ impl Entry {
             sender,
             forwarded: recipient.forwarded,
             charged_to: self.control.charged_to,
-            has_notices: self.control.charged_to.is_some() && self.control.about.is_some(),
+            has_notices: self.control.charged_to.is_some()
+                && self.control.about.is_some()
+                && self.control.journal.is_none(),
         }
     }
 

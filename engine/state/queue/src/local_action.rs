@@ -52,7 +52,8 @@ pub struct RelayedCopy {
 pub struct WaitingCopy {
     /// The mailbox and the flags.
     #[n(0)] pub filing: FileTarget,
-    /// Whether the owner of the mailbox gets a notice if the copy expires.
+    /// Whether the owner of the mailbox gets a notice if the copy expires. Such a copy outlasts the
+    /// lifetime of the queue, unless its sender gets a DSN.
     #[n(1)] pub tells_owner: bool,
     /// Set by the queue if too much mail already waits for the account. The copy then expires as soon
     /// as the mailbox refuses it again.

@@ -2,7 +2,7 @@
 
 use crate::{JournalBacklog, JournalScope};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 /// The journal of a domain, with the state of its reports.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -44,6 +44,15 @@ pub struct NewJournal {
 pub struct JournalCodeRequest {
     /// An address on another server.
     pub archive: String,
+}
+
+/// The query of `DELETE /domains/{domain}/journal/reports`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct JournalDiscardQuery {
+    /// Deletes only the reports whose last attempt has failed with a permanent error.
+    pub refused: bool,
 }
 
 /// The result of an action on the waiting reports of a journal.

@@ -162,7 +162,7 @@ pub use import_export::{
     MirrorEntry, MirrorRequest, MirrorResult, MirrorStep, NewDavImport, NewImapImports, PasswordImport,
     PasswordImportOutcome, parse_logins,
 };
-pub use journal::{Journal, JournalCodeRequest, JournalReportsChanged, NewJournal};
+pub use journal::{Journal, JournalCodeRequest, JournalDiscardQuery, JournalReportsChanged, NewJournal};
 pub use language::{LanguageFiles, LanguageSummary};
 pub use leavers::{ForwardConfirmation, RefusedRevocation, RevokedSettings, SettingsRevocation};
 pub use legal_hold::{LegalHold, LegalHoldMessage, LegalHoldPreview, LegalHoldQuery, NewLegalHold};

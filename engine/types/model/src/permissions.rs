@@ -174,6 +174,8 @@ named_enum! {
         LdapServer = (19, "ldap-server"),
         /// The old server of a domain. It cannot be revoked while the domain is migrating.
         OldServer = (20, "old-server"),
+        /// The archive of a domain's journal. Revoking it ends the journal.
+        Journal = (21, "journal"),
     }
 }
 
@@ -185,7 +187,7 @@ pub struct FormerStaffSetting {
     /// The username of the delegate or the reseller; `null` if its account has been purged.
     pub author: Option<String>,
     /// The address of the account or the alias that has the setting, or the name of the customer or the
-    /// domain that has the server.
+    /// domain that has the server or the journal.
     pub address: String,
     /// The kind of setting.
     pub kind: StaffSettingKind,

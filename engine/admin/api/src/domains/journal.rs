@@ -6,7 +6,7 @@
 use crate::accounts::deleted;
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
-use crate::http::extract::{self, Authorized, JsonBody};
+use crate::http::extract::{self, Authorized, JsonBody, QueryParams};
 use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -19,6 +19,7 @@ use estafette_delivery::notices::{self, Notice};
 use estafette_directory::{
     Archive, Change, Directory, Feature, HostingChange, JournalChange, PermissionScope, Refusal,
 };
+use estafette_mailstore::ReportSelection;
 use estafette_queue::{Command, EntryId};
 use estafette_types::{Address, DomainId};
 use futures_util::future::join_all;
@@ -101,16 +102,15 @@ async fn describe(api: &Api, caller: Caller, domain: DomainId) -> Result<Json<wi
     }))
 }
 
-/// Applies a command to the waiting reports within `scope`, in all shards at once.
+/// Applies a command to the selected reports, in all shards at once. Without one, it counts them.
 async fn change_reports(
     api: &Api,
-    domain: DomainId,
-    scope: JournalScope,
-    command: fn(EntryId) -> Command,
+    selection: ReportSelection,
+    command: Option<fn(EntryId) -> Command>,
 ) -> wire::JournalReportsChanged {
     let shards = api.directory().shards().to_vec();
     let changes = shards.iter().map(|shard| {
-        tokio::time::timeout(REPORTS_TIME_MAX, api.mail.change_reports(*shard, domain, scope, command))
+        tokio::time::timeout(REPORTS_TIME_MAX, api.mail.change_reports(*shard, selection, command))
     });
     let results = join_all(changes).await;
     let mut sum = wire::JournalReportsChanged::default();
@@ -160,7 +160,8 @@ async fn set(
     let change = JournalChange::Set { address, scope };
     deleted::change(&api, caller, HostingChange::Journal { domain, change }).await?;
     // A report that this misses finds the new archive at its next attempt.
-    change_reports(&api, domain, scope, |id| Command::RetryNow { id }).await;
+    let selection = ReportSelection { domain, scope, only_refused: false };
+    change_reports(&api, selection, Some(|id| Command::RetryNow { id })).await;
     describe(&api, caller, domain).await
 }
 
@@ -206,7 +207,8 @@ async fn retry(
     State(api): State<Api>,
     Authorized(domain): Authorized<DomainId>,
 ) -> Result<Json<wire::JournalReportsChanged>, ApiError> {
-    Ok(Json(change_reports(&api, domain, JournalScope::All, |id| Command::RetryNow { id }).await))
+    let selection = ReportSelection { domain, scope: JournalScope::All, only_refused: false };
+    Ok(Json(change_reports(&api, selection, Some(|id| Command::RetryNow { id })).await))
 }
 
 /// Handles [`op::DiscardJournalReports`].
@@ -214,10 +216,15 @@ async fn discard(
     State(api): State<Api>,
     caller: Caller,
     Authorized(domain): Authorized<DomainId>,
+    QueryParams(query): QueryParams<wire::JournalDiscardQuery>,
 ) -> Result<Json<wire::JournalReportsChanged>, ApiError> {
     let scope = scope_of(&api.directory(), caller, domain)?;
-    let waiting = api.mail.journal_backlogs().await.by_domain.remove(&domain).unwrap_or_default();
-    let change = JournalChange::NoteDiscard(waiting.reports);
+    let selection = ReportSelection { domain, scope, only_refused: query.refused };
+    let count = match query.refused {
+        true => change_reports(&api, selection, None).await.changed,
+        false => api.mail.journal_backlogs().await.by_domain.remove(&domain).unwrap_or_default().reports,
+    };
+    let change = JournalChange::NoteDiscard(count);
     deleted::change(&api, caller, HostingChange::Journal { domain, change }).await?;
-    Ok(Json(change_reports(&api, domain, scope, |id| Command::Remove { id, bounce: false }).await))
+    Ok(Json(change_reports(&api, selection, Some(|id| Command::Remove { id, bounce: false })).await))
 }

@@ -6,16 +6,19 @@
 //! - A copy that a mailbox refuses for its quota either defers its recipient or is queued.
 //! - Mail to `postmaster` is deferred only if no copy of it can wait (RFC 5321 §4.5.1).
 //! - A waiting copy is queued in the shard of its account, which bounds their number (decision 086).
+//! - If the sender would get no DSN, a recipient is deferred unless some copy is stored, sent or can wait.
 
-use super::{Acceptor, Job, Place, Problem, fault, low};
+use super::filtering::Reception;
+use super::{Acceptor, Incoming, Job, Place, Problem, Source, fault, low};
 use crate::edits::Version;
 use crate::plan::{self, Mailbox, Owners, Plan};
 use crate::report_address::ReportAddress;
 use estafette_directory::{Account, Directory, FORMAT_V0_2, Targets};
 use estafette_mailbox::{AccountRef, Action, Command};
 use estafette_mailstore::{Clearance, NewRecipient, UNLIMITED_WITH_GRACE, max_messages};
+use estafette_node::admission::pace;
 use estafette_queue::{LocalAction, WaitingCopy};
-use estafette_types::{AccountId, DsnNotify, Envelope, ForwardPath, ShardId};
+use estafette_types::{AccountId, DsnNotify, Envelope, ForwardPath, ReversePath, ShardId};
 use std::collections::BTreeMap;
 
 /// The space beyond the quota for mail that the server alone writes. An owner can cause any number of DSNs.
@@ -94,24 +97,45 @@ impl Acceptor {
         if let Some(first) = own.clone().next().filter(|_| own.all(|id| self.locator.awaits_data(id))) {
             return Err(fault(estafette_mailstore::Error::AwaitingData(first)));
         }
+        let named = targets.mailboxes.iter().filter(|mailbox| !mailbox.is_bcc);
+        let accounts: Vec<AccountId> = named.map(|mailbox| mailbox.account).collect();
+        let is_accepted = self.has_room(&accounts, size).await
+            || (is_postmaster(path) && self.can_wait(targets.accounts()).await);
+        if is_accepted { Ok(()) } else { Err(Problem::OverQuota) }
+    }
+
+    /// Returns whether any of `accounts` can take `size` bytes.
+    async fn has_room(&self, accounts: &[AccountId], size: u64) -> bool {
         let mut elsewhere = Vec::new();
-        for mailbox in &targets.mailboxes {
-            match self.is_full_here(mailbox.account, size) {
-                _ if mailbox.is_bcc => {}
-                Some(false) => return Ok(()),
+        for account in accounts {
+            match self.is_full_here(*account, size) {
+                Some(false) => return true,
                 Some(true) => {}
-                None => elsewhere.push(mailbox.account),
+                None => elsewhere.push(*account),
             }
         }
         if let Some(first) = elsewhere.first()
             && self.had_room_recently(*first, size).await
         {
-            return Ok(());
+            return true;
         }
-        let full = self.full_mailboxes(&elsewhere, size).await;
-        let has_room =
-            full.len() < elsewhere.len() || (is_postmaster(path) && self.can_wait(targets.accounts()).await);
-        if has_room { Ok(()) } else { Err(Problem::OverQuota) }
+        self.full_mailboxes(&elsewhere, size).await.len() < elsewhere.len()
+    }
+
+    /// Defers the recipients whose copies would all be dropped at the bound on waiting mail, if the sender
+    /// would not learn of that. The sender's own server then keeps the message, and reports a failure.
+    pub(super) async fn defer_unkept(&self, incoming: &Incoming, reception: &Reception<'_>, plan: &mut Plan) {
+        let gets_dsn =
+            reception.is_sender_authenticated && incoming.envelope.reverse_path != ReversePath::Null;
+        if gets_dsn || !matches!(incoming.source, Source::Received { .. }) || self.mail_store().is_none() {
+            return;
+        }
+        for (owner, accounts) in plan.may_only_wait() {
+            pace().await;
+            if !self.has_room(&accounts, incoming.body.len()).await && !self.can_wait(accounts).await {
+                plan.settle(&[owner], Some(Problem::OverQuota));
+            }
+        }
     }
 
     /// Returns whether the nearest replica sees room in a mailbox. A mailbox whose shard does not respond

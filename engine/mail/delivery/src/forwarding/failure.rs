@@ -78,7 +78,8 @@ impl Acceptor {
         }
         for (account, (kept, failed)) in owners {
             if let Some(address) = &kept {
-                let copy = self.kept_copy(entry, account, address, None);
+                let waiting = WaitingCopy { tells_owner: true, ..WaitingCopy::default() };
+                let copy = self.kept_copy(entry, account, address, waiting);
                 self.queue().enqueue(copy, vec![body.clone()]).await?;
             }
             let failure = Failure {
@@ -100,7 +101,9 @@ impl Acceptor {
         let administrator = || Some(self.directory().read().domain_named(&copy.to.domain)?.administrator);
         let account = to.local.or_else(administrator).filter(|_| entry.owed(to, to.state).is_none())?;
         let quarantine = Target::Name { name: MailboxName::quarantine(), create: true };
-        Some(self.kept_copy(entry, account, &to.address, Some(quarantine)))
+        let filing = FileTarget { target: Some(quarantine), ..FileTarget::default() };
+        let waiting = WaitingCopy { filing, tells_owner: copy.spam_target.is_none(), is_excess: false };
+        Some(self.kept_copy(entry, account, &to.address, waiting))
     }
 
     fn kept_copy(
@@ -108,7 +111,7 @@ impl Acceptor {
         entry: &Entry,
         account: AccountId,
         address: &Address,
-        target: Option<Target>,
+        waiting: WaitingCopy,
     ) -> NewQueueEntry {
         let recipient = NewRecipient {
             address: address.clone(),
@@ -116,11 +119,7 @@ impl Acceptor {
             notify: Some(DsnNotify::Never),
             original: None,
             forwarded: false,
-            local_action: Some(LocalAction::Wait(WaitingCopy {
-                tells_owner: target.is_none(),
-                filing: FileTarget { target, ..FileTarget::default() },
-                ..WaitingCopy::default()
-            })),
+            local_action: Some(LocalAction::Wait(waiting)),
         };
         NewQueueEntry {
             message: entry.message,

@@ -60,7 +60,9 @@ impl Job<'_> {
                 let new =
                     NewQueueEntry::of_report(EntryId(entry.message), report, archive, &body, entry.body_type);
                 // Each transfer needs a new entry ID, or the queue would drop it as a duplicate.
-                let new = NewQueueEntry { part: self.key.id.spread(0) | 1, ..new };
+                let part = self.key.id.spread(0) | 1;
+                let new =
+                    NewQueueEntry { part, require_tls: entry.require_tls, about: entry.control.about, ..new };
                 let deadline = context.acceptor.shards().deadline();
                 context.acceptor.queue().enqueue_in(&[self.key.shard], new, &[body], deadline).await?;
                 let reply = LastReply::own(250, (2, 0, 0), "Queued for the new archive");

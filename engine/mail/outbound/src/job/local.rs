@@ -8,7 +8,7 @@ use estafette_directory::Directory;
 use estafette_mailbox::{AccountRef, NewMessage, Target};
 use estafette_node::admission::{offload, pace};
 use estafette_queue::{
-    Command, DsnKind, Entry, EntryId, FileTarget, LastReply, LocalAction, State, WaitingCopy,
+    Command, DsnKind, Entry, EntryId, FileTarget, LastReply, LocalAction, Recipient, State, WaitingCopy,
 };
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, DomainId, ReversePath};
@@ -36,7 +36,9 @@ impl Job<'_> {
                     self.deliver(entry, account, &FileTarget::default(), has_grace).await?
                 }
                 Some(LocalAction::File(filing)) => self.deliver(entry, account, filing, has_grace).await?,
-                Some(LocalAction::Wait(copy)) => Box::pin(self.deliver_waiting(entry, account, copy)).await?,
+                Some(LocalAction::Wait(copy)) => {
+                    Box::pin(self.deliver_waiting(entry, recipient, account, copy)).await?
+                }
                 Some(LocalAction::AutoReply(auto_reply)) => {
                     self.send_auto_reply(entry, (index, recipient), account, (None, auto_reply)).await?
                 }
@@ -57,12 +59,16 @@ impl Job<'_> {
     async fn deliver_waiting(
         &self,
         entry: &Entry,
+        recipient: &Recipient,
         account: AccountId,
         copy: &WaitingCopy,
     ) -> Result<(State, LastReply), Error> {
         let acceptor = &self.context.acceptor;
         let is_over = self.context.has_passed(self.key.shard, self.context.settings.schedule.end_ms(entry));
-        let is_last = is_over || copy.is_excess;
+        // Without a DSN the sender believes that the message has arrived, so the copy outlasts the lifetime.
+        // Spam and the further copies of a script need no such care.
+        let may_expire = entry.owed(recipient, State::Expired).is_some() || !copy.tells_owner;
+        let is_last = (is_over && may_expire) || copy.is_excess;
         // A proposal carries the whole message, so only the last attempt makes one that seems futile.
         if !is_last && !acceptor.full_mailboxes(&[account], entry.size).await.is_empty() {
             return Ok((State::Pending, self.refusal(account)));

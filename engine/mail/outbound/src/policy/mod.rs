@@ -22,11 +22,19 @@ pub enum TlsRequirement {
     Default,
     /// REQUIRETLS: every hop must be authenticated, and must support REQUIRETLS itself.
     Required,
+    /// Like `Required`, but the host need not support REQUIRETLS, because it is the destination. This is
+    /// for a journal report, which a sender must not be able to keep from most archives (RFC 8689 §6).
+    RequiredForOneHop,
     /// `TLS-Required: No`: DANE and MTA-STS are ignored.
     Optional,
 }
 
 impl TlsRequirement {
+    /// Returns whether the next host must be confirmed and authenticated (RFC 8689 §4.2.1).
+    pub(crate) fn needs_authentication(self) -> bool {
+        matches!(self, TlsRequirement::Required | TlsRequirement::RequiredForOneHop)
+    }
+
     /// Returns [`TlsRequirement::Optional`] if the header at the start of `message` says so
     /// (RFC 8689 §3), and otherwise the default.
     pub fn of_header(message: &[u8]) -> TlsRequirement {

@@ -135,6 +135,7 @@ impl Route {
         let has_policy = self.as_direct().is_some();
         match (entry.require_tls, &entry.reverse_path) {
             (true, ReversePath::Address(_)) => TlsRequirement::Required,
+            (true, _) if entry.control.journal.is_some() => TlsRequirement::RequiredForOneHop,
             (false, _) if has_policy => match body.read(0..HEADER_BYTES_MAX).as_deref() {
                 Ok([piece]) => TlsRequirement::of_header(piece),
                 Ok(pieces) => TlsRequirement::of_header(&pieces.concat()),
@@ -171,7 +172,7 @@ impl Route {
         requirement: TlsRequirement,
     ) -> HostPolicy<'a> {
         let demanded =
-            if requirement == TlsRequirement::Required { Level::Authenticated } else { Level::Opportunistic };
+            if requirement.needs_authentication() { Level::Authenticated } else { Level::Opportunistic };
         let floor = self.as_relay().map_or(demanded, |relay| relay.level().max(demanded));
         let direct = self.as_direct().filter(|_| requirement != TlsRequirement::Optional);
         let sts = direct.and_then(|found| found.sts.in_force());
@@ -193,7 +194,7 @@ impl Route {
         if requirement == TlsRequirement::Optional || policy.dane().is_some() {
             return Ok(());
         }
-        let is_required = requirement == TlsRequirement::Required;
+        let is_required = requirement.needs_authentication();
         let is_listed = policy.sts.is_some_and(|sts| sts.permits(policy.host));
         let is_confirmed = found.is_secure || found.is_implicit || is_listed;
         match &found.sts {

@@ -31,6 +31,8 @@ pub(super) enum Item {
         customer: CustomerId,
         server: LoginServer,
     },
+    /// The journal of a domain.
+    Journal(DomainId),
 }
 
 /// A setting, a password or a link whose author no longer has the right to make it.
@@ -59,6 +61,7 @@ impl Directory {
     pub fn settings_of_former_staff(&self, domain: DomainId, now_ms: u64) -> Vec<LeftSetting> {
         let mut all = self.servers_left_in(domain);
         for entry in self.family(domain) {
+            all.extend(self.journal_left_in(entry.record.id));
             let accounts = entry.accounts.iter().copied().map(Node::Account);
             for holder in accounts.chain(entry.aliases.iter().copied().map(Node::Alias)) {
                 all.extend(self.left_in(holder, entry.record.id, now_ms));
@@ -95,6 +98,9 @@ impl Directory {
     pub(super) fn is_still_left(&self, left: &LeftSetting, now_ms: u64) -> bool {
         if let Item::Server { domain, .. } = left.item {
             return self.servers_left_in(domain).iter().any(|one| one.info.id == left.info.id);
+        }
+        if let Item::Journal(domain) = left.item {
+            return self.journal_left_in(domain).is_some_and(|one| one.info.id == left.info.id);
         }
         let home = self.home_of(left.holder);
         let mut present = home.into_iter().flat_map(|home| self.left_in(left.holder, home, now_ms));
@@ -135,18 +141,18 @@ impl Directory {
         found.into_iter().filter_map(|(author, item)| self.describe_left(holder, author, item)).collect()
     }
 
-    /// Whether the account of an author has been taken back since, so that an intruder may have acted.
-    fn is_taken_back_since(&self, author: &Author) -> bool {
+    /// Whether an author was a deputy and has lost the right that it has used, or has been taken back since,
+    /// so that an intruder may have acted.
+    pub(super) fn is_doubtful(&self, author: &Author, used: (DomainId, Right)) -> bool {
         let cut_off = self.kept_account(author.account).and_then(|account| account.cut_off);
         cut_off.is_some_and(|cut_off| cut_off.taken_back_ms >= author.time_ms)
+            || (author.is_deputy && self.has_lost(author.account, used))
     }
 
     /// The present settings of a holder whose author was a deputy and has lost the right, or was taken back.
     fn doubtful_settings(&self, holder: Node, home: DomainId) -> Vec<(AccountId, Item)> {
         let authors = self.authors.get(&holder).into_iter().flat_map(|authors| &authors.of);
-        let is_doubtful = |(setting, by): &(&Setting, &Author)| {
-            self.is_taken_back_since(by) || (by.is_deputy && self.has_lost(by.account, setting.needs(home)))
-        };
+        let is_doubtful = |(setting, by): &(&Setting, &Author)| self.is_doubtful(by, setting.needs(home));
         let mut doubtful = authors.filter(is_doubtful).peekable();
         if doubtful.peek().is_none() {
             return Vec::new();
@@ -164,7 +170,7 @@ impl Directory {
             Item::Link(LinkPurpose::SignIn) => (StaffSettingKind::SignInLink, None),
             Item::Link(_) => (StaffSettingKind::Invitation, None),
             Item::Setting(setting) => self.describe_setting(holder, setting)?,
-            Item::Server { .. } => return None,
+            Item::Server { .. } | Item::Journal(_) => return None,
         };
         let address = match holder {
             Node::Account(id) => self.primary_address(self.account(id)?)?.to_string(),

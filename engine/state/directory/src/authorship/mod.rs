@@ -9,6 +9,7 @@
 //! - Passwords and links have their own record, an [`crate::Issuer`].
 
 mod former;
+mod journals;
 mod revoke;
 pub(crate) mod servers;
 

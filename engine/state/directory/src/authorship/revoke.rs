@@ -14,6 +14,7 @@ use crate::openid::OpenIdChange;
 use crate::policy::permissions::PermissionsChange;
 use crate::resolve::Node;
 use crate::store::tables::Directory;
+use crate::{HostingChange, JournalChange};
 use estafette_model::ForwardKind;
 use estafette_sieve::rules::{self, Actions};
 use estafette_types::{AccountId, Address, Rights, RightsEdit};
@@ -35,6 +36,12 @@ impl Directory {
         }
         match (left.holder, &left.item) {
             (_, Item::Server { customer, server, .. }) => vec![server.removal(*customer)],
+            (_, Item::Journal(domain)) => {
+                vec![Change::Hosting(HostingChange::Journal {
+                    domain: *domain,
+                    change: JournalChange::Remove,
+                })]
+            }
             (_, Item::Setting(Setting::CatchAll(domain))) => {
                 vec![Change::SetCatchAll { domain: *domain, to: None }]
             }

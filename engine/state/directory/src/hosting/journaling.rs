@@ -5,6 +5,7 @@
 //! - Only a person whose scope includes that of a journal can change it, or open its archive mailbox.
 //! - An archive on this server is a mailbox of the domain's customer, and cannot leave it or be deleted.
 
+use crate::authorship::Author;
 use crate::command::Reply;
 use crate::decide::Draft;
 use crate::model::{Account, Role};
@@ -40,6 +41,8 @@ pub struct DomainJournal {
     #[n(1)] pub scope: JournalScope,
     /// Whether so many reports wait that the mail of the domain is deferred.
     #[n(2)] pub is_full: bool,
+    /// The account that has chosen the archive. It is no declared reference, so that it outlasts a purge.
+    #[n(3)] pub(crate) author: Option<Author>,
 }
 
 /// A change of the journal of a domain.
@@ -294,7 +297,8 @@ impl Draft<'_> {
                 self.audit.changed("archive", old_address.as_ref(), Some(address));
                 self.audit.changed("journal-scope", old_scope, Some(scope));
                 let is_full = before.is_some_and(|journal| journal.is_full);
-                self.put(Record::DomainJournal(domain, DomainJournal { archive, scope, is_full }));
+                let author = self.author_in(domain);
+                self.put(Record::DomainJournal(domain, DomainJournal { archive, scope, is_full, author }));
             }
             (JournalChange::Remove, Some(_)) => {
                 self.audit.changed("archive", old_address, None);

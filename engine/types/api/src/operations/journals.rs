@@ -89,7 +89,7 @@ operations! {
     /// Deletes the waiting reports of a journal, which then never reach the archive.
     DiscardJournalReports(domain: String) {
         route: DELETE "/domains/{domain}/journal/reports",
-        query: none,
+        query: JournalDiscardQuery,
         request: none,
         response: 200 json(JournalReportsChanged),
         subject: Domain,

@@ -160,11 +160,13 @@ fn add_remaining_access(directory: &Directory, caller: Caller, id: AccountId, re
 
 /// Adds what the account has set elsewhere. The lock of the directory is taken for one holder at a time.
 fn add_settings_of_others(api: &Api, caller: Caller, id: AccountId, result: &mut wire::TakenBack) {
+    let journals = api.directory().journals_left_by(id);
     let (holders, has_more) = api.directory().holders_changed_by(id, SETTINGS_MAX);
     result.more_settings = has_more;
-    for holder in holders {
+    let journals = journals.into_iter().map(|(domain, journal)| (domain, vec![journal]));
+    let of_holders = holders.into_iter().filter_map(|holder| api.directory().settings_left_by(id, holder));
+    for (domain, mut left) in journals.chain(of_holders) {
         let directory = api.directory();
-        let Some((domain, mut left)) = directory.settings_left_by(id, holder) else { continue };
         if !caller.administers(&directory, domain) {
             continue;
         }

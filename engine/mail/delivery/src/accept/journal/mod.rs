@@ -4,6 +4,8 @@
 //! - A report is committed before any copy of its message, so no mail arrives or leaves without one.
 //! - A report is never routed, so it passes no filter, script, forward or further journal here.
 //! - Only this server delivers a message that claims to be a report to one of its archives.
+//! - A report that returns is journaled like any message. A loop ends by discarding a message, never by
+//!   delivering one without a report.
 //! - Service mail is not journaled, because its links open accounts.
 
 mod parties;
@@ -26,6 +28,9 @@ use parties::Report;
 const REPORT_FIELD: &str = "X-MS-Journal-Report";
 /// The part of a message in which the end of its header is sought first.
 const USUAL_HEADER_BYTES: u64 = 64 * 1024;
+/// The number of nested reports of one journal at which a message is a loop. The inner report has then
+/// returned before, and was delivered.
+const LOOP_ROUNDS: usize = 2;
 
 async fn header_of(message: &NewBlob) -> Result<Bytes, Error> {
     let mut text = Text::split(message.read(0..USUAL_HEADER_BYTES)?);
@@ -77,6 +82,11 @@ impl Acceptor {
         }
         self.refuse_forged_reports(incoming, plan).await;
         let mut reports = self.plan_reports(incoming, addressees, plan).await;
+        if let Some(report) = self.find_loop(incoming, &reports).await {
+            tracing::warn!(queue_id = %incoming.id, domain = %report.name, "journal loop: the report of a returned report is discarded");
+            plan.discard();
+            return;
+        }
         if defer_full(&self.directory().read(), incoming, &reports, plan) {
             reports = self.plan_reports(incoming, addressees, plan).await;
         }
@@ -90,6 +100,22 @@ impl Acceptor {
         }
     }
 
+    /// Returns the report of a journal whose loop this message is.
+    async fn find_loop<'a>(&self, incoming: &Incoming, reports: &'a [Report]) -> Option<&'a Report> {
+        let message = &incoming.body;
+        // An unreadable message cannot be reported either, which defers it.
+        if reports.is_empty() || !claims_to_be_report(&header_of(message).await.ok()?) {
+            return None;
+        }
+        for report in reports.iter().filter(|report| !report.is_sent) {
+            pace().await;
+            if loops::journal_rounds(self.directory(), &report.name, message) >= LOOP_ROUNDS {
+                return Some(report);
+            }
+        }
+        None
+    }
+
     async fn queue_report(
         &self,
         incoming: &Incoming,
@@ -98,14 +124,6 @@ impl Acceptor {
         message: &NewBlob,
     ) -> Result<(), Error> {
         let header = header_of(message).await?;
-        // Anybody can write the field, so it takes a token of this journal to leave a message out.
-        if !report.is_sent
-            && claims_to_be_report(&header)
-            && loops::has_journal_token(self.directory(), &report.name, message)
-        {
-            tracing::warn!(queue_id = %incoming.id, domain = %report.name, "a journal report has returned; it is not journaled again");
-            return Ok(());
-        }
         let text = report.text(&incoming.envelope.reverse_path, &header);
         // A repetition for the same recipients adds no report.
         let id = options.first.derived(&format!("journal {}\n{text}", report.tag.domain), &[]);
@@ -116,6 +134,8 @@ impl Acceptor {
         let (head, tail) = report.frame(self.directory(), id, &text, (&header, message), body_type);
         let body = self.enclose(head, message, tail).await?;
         let entry = NewQueueEntry::of_report(id, report.tag, report.archive.clone(), &body, body_type);
+        let require_tls = incoming.envelope.require_tls;
+        let entry = NewQueueEntry { require_tls, about: report.sole_account(), ..entry };
         self.queue.enqueue(entry, vec![body]).await?;
         tracing::info!(queue_id = %incoming.id, report = %id, domain = %report.name, "journal report queued");
         Ok(())

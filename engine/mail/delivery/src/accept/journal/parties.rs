@@ -31,6 +31,15 @@ pub(super) struct Report {
     pub(super) owners: BTreeSet<usize>,
     /// The message as it has reached the domain, before the domain's own scripts have edited it.
     pub(super) version: Version,
+    /// The accounts whose mail the report holds. `None` stands for an alias with a remote destination.
+    holders: BTreeSet<Option<AccountId>>,
+}
+
+impl Report {
+    /// Returns the account whose erasure deletes the waiting report, because it holds nobody else's mail.
+    pub(super) fn sole_account(&self) -> Option<AccountId> {
+        self.holders.first().copied().flatten().filter(|_| self.holders.len() == 1)
+    }
 }
 
 /// A final recipient.
@@ -115,6 +124,7 @@ impl<'a> Collector<'a> {
             lines: BTreeSet::new(),
             owners: BTreeSet::new(),
             version,
+            holders: BTreeSet::new(),
         });
         report.version = report.version.min(version);
         Some(report)
@@ -137,6 +147,7 @@ impl<'a> Collector<'a> {
                 && let Some(report) = self.report(directory, domain, None)
             {
                 report.is_sent = true;
+                report.holders.insert(Some(author));
                 let is_deputy = sender.is_some_and(|from| !directory.owns(author, from));
                 report.deputy = directory.primary_address(account).filter(|_| is_deputy);
                 self.senders.push(domain);
@@ -171,6 +182,8 @@ impl<'a> Collector<'a> {
             let written = written.filter(|_| is_shown).cloned();
             report.lines.insert(Line { address, written, is_forwarded, is_added: to.is_added });
             report.owners.extend(owners);
+            report.holders.insert(to.holder.account);
+            report.holders.extend(passer.filter(|_| is_shown).map(Some));
             self.shown.extend(to.owner.filter(|_| is_shown).map(|owner| (domain, owner)));
         }
     }

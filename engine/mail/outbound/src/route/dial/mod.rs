@@ -220,7 +220,7 @@ impl<'a> Dialer<'a> {
         self.route.check(&policy, self.requirement).map_err(|unfit| self.refuse(&policy, &unfit))?;
         let reason = match self.requirement {
             TlsRequirement::Default => "",
-            TlsRequirement::Required => "; the message has REQUIRETLS",
+            TlsRequirement::Required | TlsRequirement::RequiredForOneHop => "; the message has REQUIRETLS",
             TlsRequirement::Optional => "; the message has TLS-Required: No",
         };
         transcript.note(format_args!("TLS policy for {name}: {policy}{reason}"));

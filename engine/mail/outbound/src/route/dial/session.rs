@@ -257,7 +257,7 @@ impl Dialer<'_> {
                 Failed { cause: Cause::Session, reply, server: String::new() }
             }
             Broken::NoTls(failure) | Broken::Certificate(failure)
-                if self.requirement == TlsRequirement::Required =>
+                if self.requirement.needs_authentication() =>
             {
                 Cause::Unsuitable.with(
                     7,

@@ -52,6 +52,7 @@ former-staff-kind-delegate = Delegate of
 former-staff-kind-identity-provider = Identity provider
 former-staff-kind-ldap-server = LDAP server
 former-staff-kind-old-server = Old server
+former-staff-kind-journal = Archive of the journal
 right-accounts = Accounts
 right-accounts-help = Create, change, open and delete accounts, and set their passwords. This gives access to their mail.
 right-aliases = Aliases

@@ -52,6 +52,7 @@ former-staff-kind-delegate = Délégué de
 former-staff-kind-identity-provider = Fournisseur d’identité
 former-staff-kind-ldap-server = Serveur LDAP
 former-staff-kind-old-server = Ancien serveur
+former-staff-kind-journal = Archive du journal
 right-accounts = Comptes
 right-accounts-help = Créer, modifier, ouvrir et supprimer des comptes, et définir leur mot de passe. Cela donne accès à leur courrier.
 right-aliases = Alias
