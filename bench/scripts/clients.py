@@ -1,4 +1,4 @@
-"""Clients for `bench/run throughput` that cost little CPU time, because they share it with the server.
+"""Clients that cost little CPU time, because they share it with the server.
 
 Requests are built before the clock starts. While it runs, a client looks only at the end of a
 response, and never at each line.
@@ -8,6 +8,7 @@ import contextlib
 import re
 import select
 import socket
+import ssl
 import time
 
 # With flatcurve, Dovecot can take many minutes to expunge a large folder.
@@ -20,10 +21,20 @@ LAST_LINE_BYTES_MAX = 1024
 APPENDED_AT_ONCE = 100
 
 
-def connect(address):
-    """Connects and reads the greeting."""
+def trusting_tls():
+    """Returns a context that accepts any certificate."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    return context
+
+
+def connect(address, tls=None):
+    """Connects and reads the greeting. With an `ssl.SSLContext`, the connection has implicit TLS."""
     connection = socket.create_connection(address, SILENCE_SECONDS_MAX)
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    if tls:
+        connection = tls.wrap_socket(connection)
     connection.recv(READ_BYTES)
     return connection
 
@@ -40,8 +51,8 @@ def exchange(connection, request, last):
 
 
 class Imap(contextlib.AbstractContextManager):
-    def __init__(self, server, account):
-        self.connection = connect(server.address("imap"))
+    def __init__(self, server, account, tls=None):
+        self.connection = connect(server.address("imaps" if tls else "imap"), tls)
         self(f'LOGIN "{account["address"]}" "{account["password"]}"'.encode())
 
     def __exit__(self, *_):
@@ -87,9 +98,9 @@ def mail_session(server, protocol):
     return connection
 
 
-def delivery(account, message):
+def delivery(account, message, sender="sender0@load.test"):
     """Returns the steps of a delivery. A step is a request and the start of its last response line."""
-    return [(b"MAIL FROM:<sender0@load.test>\r\nRCPT TO:<%b>\r\nDATA\r\n" % account["address"].encode(), b"354"),
+    return [(b"MAIL FROM:<%b>\r\nRCPT TO:<%b>\r\nDATA\r\n" % (sender.encode(), account["address"].encode()), b"354"),
             (message.replace(b"\n.", b"\n..") + b".\r\n", b"250")]
 
 

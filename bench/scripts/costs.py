@@ -1,4 +1,4 @@
-"""Reads what a running server has cost: CPU time, reads, writes and the sleeps of its threads.
+"""Reads what a running server has cost: CPU time, writes and memory.
 
 A server is a node, a cluster, or a peer. A peer has one `process`, or `processes` by name.
 """
@@ -17,8 +17,6 @@ from stores import wait_for_index
 
 # A server is at rest once it has used less than this share of a processor per node for this time.
 REST_SHARE, REST_SECONDS, REST_SECONDS_MAX = 0.06, 0.4, 900
-# Tokio ends a blocking thread after 10 s without work, so this interval sees the last count of each.
-THREAD_SAMPLE_SECONDS = 2
 
 Usage = collections.namedtuple("Usage", "cpu_seconds file_bytes disk_bytes")
 NO_USAGE = Usage(0, 0, 0)
@@ -44,18 +42,35 @@ def process_usage(server):
     return usage_of(pids_of(server))
 
 
-def usage_of(pids):
-    seconds = written = 0
+def family_of(pids):
+    """Yields the directory in /proc and the fields of `stat` after the name, for the processes and their children."""
     for path in pathlib.Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
             fields = (path / "stat").read_text().rpartition(")")[2].split()
             if int(path.name) in pids or int(fields[1]) in pids:
-                # The clock of `clock_getcpuclockid`. Ticks would lose up to 20 ms in each process.
-                with contextlib.suppress(OSError):
-                    seconds += time.clock_gettime(~int(path.name) << 3 | 2)
-                seconds += (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
-                written += proc_field(path / "io", "write_bytes")
+                yield path, fields
+
+
+def usage_of(pids):
+    seconds = written = 0
+    for path, fields in family_of(pids):
+        # The clock of `clock_getcpuclockid`. Ticks would lose up to 20 ms in each process.
+        with contextlib.suppress(OSError):
+            seconds += time.clock_gettime(~int(path.name) << 3 | 2)
+        seconds += (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            written += proc_field(path / "io", "write_bytes")
     return seconds, written
+
+
+def memory_kib(server):
+    """Returns the proportional set size of a server and its children."""
+    total = 0
+    for path, _ in family_of(pids_of(server)):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            # The file of a process that has just ended is empty.
+            total += sum(map(int, re.findall(r"(?m)^Pss:\s+(\d+)", (path / "smaps_rollup").read_text())))
+    return total
 
 
 def disk_usage(folder):
@@ -111,23 +126,3 @@ def repeated(action, seconds):
         finally:
             done.set()
     repeating.result()
-
-
-@contextlib.contextmanager
-def thread_sleeps(nodes):
-    """Yields a function that counts the voluntary context switches of the nodes. The kernel forgets those
-    of a thread that has ended, so they are sampled.
-    """
-    def count():
-        with lock:
-            for process in filter(None, [node.process for node in nodes]):
-                with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-                    for thread in os.listdir(f"/proc/{process.pid}/task"):
-                        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-                            sleeps[process.pid, thread] = proc_field(f"/proc/{process.pid}/task/{thread}/status", "voluntary_ctxt_switches")
-            return sum(sleeps.values())
-
-    sleeps = {}
-    lock = threading.Lock()
-    with repeated(count, THREAD_SAMPLE_SECONDS):
-        yield count

@@ -7,6 +7,7 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import tempfile
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests/clients/helpers"))
@@ -16,7 +17,6 @@ from nodes import PROGRAM  # noqa: E402
 BENCH = os.environ.get("ESTAFETTE_BENCH") or pathlib.Path(shutil.which(PROGRAM) or PROGRAM).with_name("estafette-bench")
 COMMAND_SECONDS_MAX = 900
 THREADS_MAX = 64
-QUIET_SECONDS, QUIET_SECONDS_MAX = 2, 120
 MIB = 2**20
 STARTED = time.monotonic()
 
@@ -52,21 +52,6 @@ def post(node, path, body=None):
     assert status < 300, answer
 
 
-def log_indexes(node):
-    """Returns the last index in the Raft log of each group."""
-    return {one["name"]: one["last"] for one in local(node, "GET", "/api/v1/status")[1]["groups"]}
-
-
-def wait_for_quiet_logs(node):
-    def is_quiet():
-        before = log_indexes(node)
-        time.sleep(QUIET_SECONDS)
-        return log_indexes(node) == before
-
-    if wait_until(is_quiet, QUIET_SECONDS_MAX) is None:
-        sys.exit("the Raft logs grow without a request")
-
-
 def in_parallel(function, items, threads=THREADS_MAX):
     with concurrent.futures.ThreadPoolExecutor(threads) as pool:
         return list(pool.map(function, items))
@@ -85,6 +70,14 @@ def wait_until(condition, seconds, interval=0.2):
             return None
         time.sleep(interval)
     return time.monotonic() - start
+
+
+@contextlib.contextmanager
+def scratch_folder():
+    """Yields a temporary directory that the users of Dovecot and Postfix can enter."""
+    with tempfile.TemporaryDirectory() as folder:
+        os.chmod(folder, 0o755)
+        yield pathlib.Path(folder)
 
 
 @contextlib.contextmanager

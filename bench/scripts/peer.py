@@ -15,9 +15,11 @@ import types
 
 import network
 from drivers import progress, run, wait_until
-from stores import TOOLS, dovecot
+from stores import TOOLS, dovecot, write_certificate
 
 PACKAGES = ["dovecot-imapd", "dovecot-lmtpd", "openssl", "postfix", "redis-server", "rspamd"]
+# These stand for a peer where a load takes the path of a program: all four, and Postfix alone.
+STACK, POSTFIX = object(), object()
 SMTP, MILTER, CONTROLLER, REDIS = ("198.19.0.25", 25), ("127.0.0.1", 11332), ("127.0.0.1", 11334), ("127.0.0.1", 6379)
 START_SECONDS_MAX, STOP_SECONDS_MAX, QUEUE_SECONDS_MAX = 900, 60, 600
 # Rspamd compiles its rules in the background, and is slower until it has loaded them.
@@ -34,6 +36,9 @@ inet_protocols = ipv4
 mynetworks = 127.0.0.1/32
 mydestination =
 alias_maps =
+in_flow_delay = 0
+"""
+RECEIVING = """\
 virtual_mailbox_domains = load.test
 virtual_mailbox_maps = inline:{{ {mailboxes} }}
 virtual_transport = lmtp:inet:127.0.0.1:{lmtp}
@@ -41,7 +46,6 @@ lmtp_bind_address = 127.0.0.1
 smtpd_tls_security_level = may
 smtpd_tls_chain_files = {folder}/key.pem, {folder}/certificate.pem
 smtpd_milters = inet:127.0.0.1:{milter}
-in_flow_delay = 0
 """
 
 
@@ -56,7 +60,7 @@ def rspamd_command(folder, overrides):
 
 
 @contextlib.contextmanager
-def daemon(address, *command):
+def daemon(address, *command, output=subprocess.DEVNULL):
     """Runs a program, and yields its process once it listens."""
     def is_ready():
         if process.poll() is not None:
@@ -64,7 +68,7 @@ def daemon(address, *command):
         with socket.socket() as probe:
             return probe.connect_ex(address) == 0
 
-    process = subprocess.Popen(list(map(str, command)), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+    process = subprocess.Popen(list(map(str, command)), stdin=subprocess.DEVNULL, stdout=output)
     try:
         if wait_until(is_ready, START_SECONDS_MAX) is None:
             sys.exit(f"{command[0]} has not started")
@@ -102,15 +106,14 @@ def rspamd(folder, training):
         yield process
 
 
-def postfix(folder, mailboxes, lmtp_port):
+def postfix(folder, settings):
+    """Returns the context of a running Postfix. `settings` are further lines of main.cf."""
+    network.ip(f"address replace {SMTP[0]}/32 dev lo")
     for name in ("config", "queue", "data"):
         (folder / name).mkdir(parents=True)
     shutil.chown(folder / "data", "postfix")
-    # Estafette's own certificate has the same kind of key.
-    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=mx.load.test",
-        "-keyout", folder / "key.pem", "-out", folder / "certificate.pem")
-    (folder / "config/main.cf").write_text(MAIN_CF.format(
-        folder=folder, host=SMTP[0], mailboxes=", ".join(f"{address}=ok" for address in mailboxes), lmtp=lmtp_port, milter=MILTER[1]))
+    write_certificate(folder)
+    (folder / "config/main.cf").write_text(MAIN_CF.format(folder=folder, host=SMTP[0]) + settings)
     shutil.copy("/usr/share/postfix/master.cf.dist", folder / "config/master.cf")
     run("postconf", "-c", folder / "config", "-F", "*/*/chroot = n")
     run("postfix", "-c", folder / "config", "check")
@@ -130,13 +133,13 @@ def stack(folder, accounts, training):
 
     (folder / "resolv.conf").write_text(f"nameserver {network.NAME_SERVER}\n")
     run("mount", "--bind", folder / "resolv.conf", "/etc/resolv.conf")
-    network.ip(f"address add {SMTP[0]}/32 dev lo")
     with contextlib.ExitStack() as running:
-        store = running.enter_context(dovecot(folder / "dovecot", accounts, "always"))
+        store = running.enter_context(dovecot(folder / "dovecot", accounts))
         processes = {"Dovecot": store.process}
         processes["Redis"] = running.enter_context(daemon(REDIS, "redis-server", "--bind", REDIS[0], "--port", REDIS[1], "--dir", folder))
         processes["Rspamd"] = running.enter_context(rspamd(folder / "rspamd", training))
-        mailboxes = [account["address"] for account in store.accounts]
-        processes["Postfix"] = running.enter_context(postfix(folder / "postfix", mailboxes, store.address("lmtp")[1]))
+        mailboxes = ", ".join(f"{account['address']}=ok" for account in store.accounts)
+        settings = RECEIVING.format(folder=folder / "postfix", mailboxes=mailboxes, lmtp=store.address("lmtp")[1], milter=MILTER[1])
+        processes["Postfix"] = running.enter_context(postfix(folder / "postfix", settings))
         yield types.SimpleNamespace(processes=processes, data=folder, accounts=store.accounts, wait_for_queue=wait_for_queue,
                                     address=lambda name: SMTP if name == "smtp" else store.address(name))

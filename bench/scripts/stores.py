@@ -35,7 +35,7 @@ log_path = {folder}/log
 protocols = imap lmtp
 listen = 127.0.0.1
 ssl = no
-mail_fsync = {fsync}
+mail_fsync = always
 mail_temp_dir = {folder}/mail
 default_vsz_limit = 8G
 first_valid_uid = 1
@@ -121,7 +121,7 @@ def header(number, content_type):
 
 
 def small_mail(count, kib=4):
-    """Returns distinct messages of that size, with the text of those of `estafette-bench`."""
+    """Returns distinct messages of that size."""
     dice = random.Random(0)
     lines = [b" ".join(dice.choices(WORDS.split(), k=36))[:72] for _ in range(5000)]
     return [(header(number, b"text/plain; charset=utf-8") + b"\r\n".join(dice.choices(lines, k=14 * kib)))[:1024 * kib - 2].rstrip()
@@ -153,6 +153,12 @@ def usage(node):
     return parts | {"other": totals(sizes)["total"] - sum(parts.values())} | totals(sizes)
 
 
+def write_certificate(folder):
+    """Writes key.pem and certificate.pem. Estafette's own certificate has the same kind of key."""
+    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=mx.load.test",
+        "-keyout", folder / "key.pem", "-out", folder / "certificate.pem")
+
+
 def flatcurve_dovecot():
     """Returns Dovecot 2.4 with its full-text index, from a Debian 13 that is kept in the cache."""
     root = TOOLS / "dovecot-2.4"
@@ -173,8 +179,10 @@ def within(root, folder):
 
 
 @contextlib.contextmanager
-def dovecot(folder, accounts, fsync, zstd=True, version=INSTALLED_DOVECOT):
-    """Runs a private Dovecot with mdbox, and yields it with the members of a `Node` that loads use."""
+def dovecot(folder, accounts, zstd=True, version=INSTALLED_DOVECOT, more=""):
+    """Runs a private Dovecot with mdbox, and yields it with the members of a `Node` that loads use.
+    `more` is a template of further settings, as `DOVECOT` is.
+    """
     def address(name):
         return "127.0.0.1", ports[name]
 
@@ -182,11 +190,11 @@ def dovecot(folder, accounts, fsync, zstd=True, version=INSTALLED_DOVECOT):
         with socket.socket() as probe:
             return probe.connect_ex(address("imap")) == 0
 
-    ports = {name: free_port("127.0.0.1") for name in ("imap", "lmtp")}
+    ports = {name: free_port("127.0.0.1") for name in ("imap", "imaps", "lmtp")}
     (folder / "mail").mkdir(parents=True, exist_ok=True)
     shutil.chown(folder / "mail", "mail", "mail")
     compression = version.compression_plugin if zstd else ""
-    (folder / "conf").write_text(version.config.format(folder=folder, fsync=fsync, compression=compression, **ports))
+    (folder / "conf").write_text((version.config + more).format(folder=folder, compression=compression, **ports))
     process = subprocess.Popen([*within(version.root, folder), "/usr/sbin/dovecot", "-F", "-c", folder / "conf"])
     try:
         if wait_until(listens, 20) is None:
@@ -201,11 +209,11 @@ def dovecot(folder, accounts, fsync, zstd=True, version=INSTALLED_DOVECOT):
         progress(f"  Dovecot has logged {len(errors)} errors, the first being: {errors[0]}")
 
 
-def wait_for_index(node, account=None):
+def wait_for_index(node, account=None, interval=0.5):
     """Waits for the indexer, and returns the number of messages in the index, or in that of one address."""
     def index():
         return local(node, "GET", "/api/v1/search-index" + (f"?account={account}" if account else ""))[1]
 
-    if wait_until(lambda: index()["pending_accounts"] == 0, INDEX_SECONDS_MAX, interval=0.5) is None:
+    if wait_until(lambda: index()["pending_accounts"] == 0, INDEX_SECONDS_MAX, interval) is None:
         sys.exit(f"the search index is not complete: {index()}")
     return index()["indexed_messages"]
