@@ -16,7 +16,8 @@ use tokio::time::timeout;
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(90);
 /// How long a command may take, with all of its responses.
 pub(crate) const COMMAND_TIMEOUT: Duration = Duration::from_secs(600);
-pub(crate) const LOGOUT_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a busy server may take to end a session, which counts towards the limit on its load until then.
+pub(crate) const LOGOUT_TIMEOUT: Duration = Duration::from_secs(10);
 const BUFFER_BYTES: usize = 64 * 1024;
 
 pub(crate) trait Socket: AsyncRead + AsyncWrite + Send + Sync + Unpin {}

@@ -99,8 +99,15 @@ impl Client {
         }
     }
 
+    /// Waits for the tagged response (RFC 9051 §3.4). The server may still have the mailbox open after its
+    /// `BYE`, and the next session would then exceed the limit on its load.
     pub(crate) async fn log_out(mut self) {
-        drop(within(LOGOUT_TIMEOUT, self.run(b"LOGOUT", &mut |_| Ok(()))).await);
+        let ending = async {
+            self.send(&[b"LOGOUT".to_vec()]).await?;
+            while !matches!(self.read().await?, Response::Status { tag: Some(_), .. }) {}
+            Ok(())
+        };
+        drop(within(LOGOUT_TIMEOUT, ending).await);
     }
 
     /// Runs one command.
@@ -184,5 +191,26 @@ impl Client {
             }
         }
         Response::parse(bytes.into()).ok_or(Error::Protocol("a response that is not IMAP; check the port"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::pin::pin;
+    use std::task::{Context, Waker};
+    use tokio::io::{AsyncWriteExt, BufReader, duplex};
+
+    #[tokio::test]
+    async fn a_logout_lasts_until_its_tagged_response() {
+        let (near, mut server) = duplex(1024);
+        let stream = Stream(BufReader::new(Box::new(near)));
+        let client = Client { stream, sent: 0, pending: 0, literals_max_bytes: 0 };
+        let mut logout = pin!(client.log_out());
+        let mut context = Context::from_waker(Waker::noop());
+        server.write_all(b"* BYE Logging out\r\n").await.unwrap();
+        assert!(logout.as_mut().poll(&mut context).is_pending());
+        server.write_all(b"0 OK Logout completed\r\n").await.unwrap();
+        assert!(logout.as_mut().poll(&mut context).is_ready());
     }
 }
