@@ -276,6 +276,8 @@ def measure_cluster(program, folder, mail):
         node.program = program
     with running(cluster):
         cluster.fill(mail.accounts, PASSWORD)
+        # An account gets the mail of days within a minute, which this stage would take for an attack.
+        cluster.command("filter", "policy", "--domain", cluster.domain, "--off", "flood")
         train(cluster, mail.training)
         return measure(ClusterSite(cluster, mail.warm_up), mail)
 
