@@ -1,12 +1,10 @@
 """Tests a rolling upgrade under load, and the rebalancing of a cluster that grows.
 
-The upgrade brings the cold tier, because the older program is held at the cluster format before it. In
-the tier `long` that program is version 0.1.0, which ESTAFETTE_PREVIOUS_PROGRAM must name. In the tier
-`full`, this program plays the older one.
+This program plays the older one, and is held at the cluster format before the cold tier, so the upgrade
+brings that tier. test_previous_release.py upgrades from the real previous release.
 """
 
 import json
-import os
 import time
 
 import pytest
@@ -15,16 +13,13 @@ from clustered import CONFIG, RECONCILE_SECONDS_MAX, Senders, advice, configure,
 from cold import STORAGE, move_out
 from cold_mail import MIB, assert_listed_locally, bucket, letters, listing, only, read, s3, store, with_attachment  # noqa: F401
 from mail import wait_for
-from nodes import PROGRAM, Cluster
+from nodes import Cluster
 
 pytestmark = pytest.mark.tier("full", "cluster")
 
-PREVIOUS = os.environ.get("ESTAFETTE_PREVIOUS_PROGRAM")
 OLD_FORMAT = 2
 COLD_TIER_FORMAT = 3
 NEW_FORMAT = 4
-# The newest cluster format that the program of deploy/previous knows.
-PREVIOUS_FORMAT = 3
 # The leader asks for the formats of all nodes twice in this time.
 ACTIVATION_SECONDS = 5
 # Two shards count as balanced while they differ by at most this many accounts.
@@ -39,27 +34,24 @@ def make_cluster(tmp_path):
         cluster.stop()
 
 
-def install(node, bucket, previous, is_new):
+def install(node, bucket, is_new):
     """Only the new program gets the section `[cold_tier]`, and offers the format that it needs."""
     section = bucket.settings(interval="1s")
     node.config_file.write_text(node.config_file.read_text().replace(section, "") + section * is_new)
     configure(node, f"max_format = {0 if is_new else OLD_FORMAT}")
-    if previous:
-        node.program = PROGRAM if is_new else previous
 
 
 def report(node, *command):
     return json.loads(node.command(*command, "--json").stdout)
 
 
-def upgrade(cluster, bucket, previous):
-    """Upgrades three nodes under load, and rolls one of them back on the way."""
+def test_three_nodes_are_upgraded_under_load_and_one_is_rolled_back(bucket, make_cluster):
+    cluster = make_cluster(nodes=3, accounts=3, shards=1)
     for node in cluster.nodes:
-        install(node, bucket, previous, is_new=False)
+        install(node, bucket, is_new=False)
     cluster.start()
     first, second, third = cluster.nodes
-    offered = [node["format"] for node in cluster.status()["nodes"]]
-    assert offered == [OLD_FORMAT] * 3, f"the previous program must offer format {OLD_FORMAT}, or nothing is upgraded"
+    assert [node["format"] for node in cluster.status()["nodes"]] == [OLD_FORMAT] * 3
     account, owner = cluster.accounts[1:3]
     old = store(first, owner, [*letters(100), with_attachment(2 * MIB)])
     listed = dict(listing(first, owner))
@@ -68,7 +60,7 @@ def upgrade(cluster, bucket, previous):
         def restart(node, is_new):
             wait_for(lambda: advice(cluster.status(), node.number)[0], f"leave to stop node {node.number}")
             node.stop()
-            install(node, bucket, previous, is_new)
+            install(node, bucket, is_new)
             senders.more(10)
             node.start()
             cluster.settle()
@@ -98,37 +90,6 @@ def upgrade(cluster, bucket, previous):
         with bucket.counting() as requests:
             assert read(node, owner) == old
         assert only("get", requests), f"node {node.number} still has a copy"
-    equal(cluster)
-
-
-def test_three_nodes_are_upgraded_under_load_and_one_is_rolled_back(bucket, make_cluster):
-    upgrade(make_cluster(nodes=3, accounts=3, shards=1), bucket, previous=None)
-
-
-@pytest.mark.tier("long", "cluster")
-def test_the_previous_release_is_upgraded_and_returns_only_to_a_format_that_it_knows(bucket, make_cluster):
-    assert PREVIOUS, "the previous release is missing; set ESTAFETTE_PREVIOUS_PROGRAM=$(deploy/previous)"
-    cluster = make_cluster(nodes=3, accounts=3, shards=1)
-    upgrade(cluster, bucket, PREVIOUS)
-    first = cluster.nodes[0]
-    is_known = NEW_FORMAT <= PREVIOUS_FORMAT
-    if not is_known:
-        stranger = cluster.make(4)
-        install(stranger, bucket, PREVIOUS, is_new=False)
-        refused = stranger.join(first.command("cluster", "token").stdout.strip())
-        assert refused.returncode != 0 and f"format {NEW_FORMAT}" in refused.stderr, refused
-    first.stop()
-    first.program = PREVIOUS
-    if is_known:
-        first.start()
-        equal(cluster)
-        first.stop()
-    else:
-        with pytest.raises(RuntimeError, match=f"has cluster format {NEW_FORMAT}, but this program"):
-            first.start()
-    install(first, bucket, PREVIOUS, is_new=True)
-    first.command("check")
-    first.start()
     equal(cluster)
 
 

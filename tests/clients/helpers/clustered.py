@@ -86,6 +86,7 @@ class Senders:
 
     def __init__(self, nodes, account):
         self.account, self.accepted, self.doubtful, self.longest = account, [], [], 0
+        self.pause_seconds = 0.02
         self.stopping = threading.Event()
         self.threads = [threading.Thread(target=self.run, args=(node,), daemon=True) for node in nodes]
 
@@ -113,7 +114,7 @@ class Senders:
                 self.doubtful.append(message)
             except OSError:
                 self.doubtful.append(message)
-            time.sleep(0.02)
+            time.sleep(self.pause_seconds)
 
     def more(self, count=20, seconds=FAILOVER_SECONDS_MAX):
         """Waits until this many more messages have been accepted."""

@@ -20,6 +20,8 @@ DICTIONARY = b"\r\n".join((ROOT / "storage/src/packed/dictionary.txt").read_byte
 CHUNK_BYTES, LOG_BLOCK_BYTES, TABLE_FOOTER_BYTES = 256 * 1024, 32 * 1024, 53
 CHUNK_MARKER = bytes.fromhex("e57afe77")
 TWO_LEVEL_INDEX = 2
+# The types of the entries that delete a key.
+DELETIONS = (0, 7)
 
 
 def lz4(data, size):
@@ -105,22 +107,46 @@ def entries(data, offset, size, is_index=False):
         yield key, (reader.varint(), reader.varint()) if is_index else reader.take(length)
 
 
-def table(data):
-    """Yields the keys and values of an SST file of format 6, and the keys of its index."""
+def layout(data):
+    """Returns the properties of an SST file of format 6, the keys of its index, and the places of its data blocks."""
     footer = len(data) - TABLE_FOOTER_BYTES
     size, version = struct.unpack_from("<13xI24xI", data, footer)
     assert version == 6
     places = {name: Reader(place) for name, place in entries(data, footer - 5 - size, size)}
     places = {name: (place.varint(), place.varint()) for name, place in places.items()}
-    index_type = dict(entries(data, *places[b"rocksdb.properties"]))[b"rocksdb.block.based.table.index.type"]
+    properties = dict(entries(data, *places[b"rocksdb.properties"]))
+    index_type = properties[b"rocksdb.block.based.table.index.type"]
+    separators = []
     blocks = [places[b"rocksdb.index"]]
     for _ in range(2 if int.from_bytes(index_type, "little") == TWO_LEVEL_INDEX else 1):
         index = [entry for block in blocks for entry in entries(data, *block, is_index=True)]
-        yield from (separator for separator, _ in index)
+        separators += [separator for separator, _ in index]
         blocks = [block for _, block in index]
+    return properties, separators, blocks
+
+
+def table(data):
+    """Yields the keys and values of an SST file, and the keys of its index."""
+    _, separators, blocks = layout(data)
+    yield from separators
     for block in blocks:
         for entry in entries(data, *block):
             yield from entry
+
+
+def row_keys(node):
+    """Returns the column family and the key of each row. Run `store compact` before the node stops."""
+    newest = {}
+    for path in node.data.glob("store/db/*.sst"):
+        data = path.read_bytes()
+        properties, _, blocks = layout(data)
+        family = properties[b"rocksdb.column.family.name"].decode()
+        for block in blocks:
+            for key, _ in entries(data, *block):
+                # The last eight bytes are the type of the entry, and its sequence number above that.
+                name, version = (family, key[:-8]), int.from_bytes(key[-8:], "little")
+                newest[name] = max(version, newest.get(name, 0))
+    return {name for name, version in newest.items() if version & 0xFF not in DELETIONS}
 
 
 def blobs(data):

@@ -12,6 +12,7 @@ import pyotp
 import dav
 import jmap
 import mail
+from nodes import PROGRAM
 from tenants import call, console, home
 
 STATE = pathlib.Path(__file__).parents[3] / "engine/state"
@@ -45,10 +46,17 @@ def letter(account, marker, name, more=""):
             f"Subject: {marker} subject\r\n\r\n{marker}-{name}\r\n").encode()
 
 
+def is_previous_release(server):
+    return server.nodes[0].program != PROGRAM
+
+
 def fill(tenant, marker="marker"):
     """Fills `tenant.ann`, whose free texts contain `marker`. She gains `totp` and `app_password`."""
+    steps = [fill_domain, fill_settings, fill_mail, fill_web, fill_credentials]
+    if not is_previous_release(tenant.server):
+        steps = [fill_legal_hold, *steps, fill_new_settings]
     with tempfile.TemporaryDirectory() as folder:
-        for step in (fill_legal_hold, fill_domain, fill_settings, fill_mail, fill_web, fill_credentials):
+        for step in steps:
             step(tenant.server, tenant, marker, pathlib.Path(folder))
 
 
@@ -70,10 +78,7 @@ def fill_domain(server, tenant, marker, folder):
     cli(server, "customer", "sending", name, "--messages-per-day", 900)
     cli(server, "branding", "--customer", name, "--color", "#0a7d55", "--sender-address", f"service@{name}")
     cli(server, "domain", "sending", name, "--messages-per-day", 800)
-    cli(server, "domain", "signature", name, "--text", "{name}, {domain}")
     cli(server, "domain", "permissions", name, "--aliases", 7)
-    for level, who in [("--customer", name), ("--domain", name), ("--account", tenant.ann["address"])]:
-        cli(server, "retention", "set", level, who, "--folder", "trash", "--days", 4000, "--confirm", who)
     cli(server, "domain", "alias", "add", name, f"alias-{name}")
     cli(server, "domain", "delegate", "set", name, tenant.bob["address"], "--rights", "accounts")
     cli(server, "domain", "catch-all", name, tenant.ann["address"])
@@ -100,7 +105,6 @@ def fill_settings(server, tenant, marker, folder):
     cli(server, "account", "send-as", "add", ann, f"sales@{tenant.name}")
     for rights, *options in (["lrp"], ["lr", "--calendar", "default"], ["lrw", "--address-book", "default"]):
         cli(server, "account", "acl", "set", ann, bob, rights, *options)
-    cli(server, "account", "mailing-list", ann, "--enabled", "yes")
     cli(server, "account", "group-policy", ann, "--allow", f"{bob},@elsewhere.test", "--members-send-as", "yes")
     cli(server, "account", "disposable", "create", ann, "--note", f"{marker}-note")
     (folder / "file.txt").write_text(f"{marker}-file")
@@ -120,7 +124,8 @@ def fill_mail(server, tenant, marker, folder):
     (folder / "Maildir/dovecot-uidlist").write_text("3 V77 N6\n5 Pformer-id :1.a\n")
     cli(server, "import", "dovecot", folder / "Maildir", "--account", ann["address"])
     # The import seeds the history of senders a few seconds later.
-    mail.wait_for(lambda: "mailbox/Senders" in dump(server, ann["address"]), "the history")
+    if not is_previous_release(server):
+        mail.wait_for(lambda: "mailbox/Senders" in dump(server, ann["address"]), "the history")
     with mail.lmtp(server) as client:
         client.sendmail("a@elsewhere.test", [ann["address"]], letter(ann, marker, "first"))
         client.sendmail("a@elsewhere.test", [ann["address"]], letter(ann, marker, "reply", "References: <first@elsewhere.test>\r\n"))
@@ -133,8 +138,9 @@ def fill_mail(server, tenant, marker, folder):
         replies += [client.select("Team"), client.uid("store", "1", "+flags", r"(\Deleted)"), client.expunge(),
                     client.uid("store", "2", "+flags", rf"(\Deleted {marker}-keyword)")]
         assert {status for status, _ in replies} == {"OK"}, replies
-    with mail.submission(server, bob) as client:
-        client.sendmail(ann["address"], [bob["address"]], f"From: {ann['address']}\r\nSubject: on her behalf\r\n\r\nHello\r\n")
+    if not is_previous_release(server):
+        with mail.submission(server, bob) as client:
+            client.sendmail(ann["address"], [bob["address"]], f"From: {ann['address']}\r\nSubject: on her behalf\r\n\r\nHello\r\n")
     # These come last, so that the colleague gets no copy of the mail.
     cli(server, "account", "bcc", ann["address"], bob["address"])
     status, response = call(server, bob, "PUT", f"{home(ann)}/forward", {"to": [bob["address"]], "keep_copy": True})
@@ -164,5 +170,14 @@ def fill_credentials(server, tenant, marker, folder):
     cli(server, "sender", "hold", name, "--reason", f"{marker}-hold")
     console(server, "POST", "/imap-imports", {"host": "127.0.0.1", "port": 1, "account": name, "password": "old password"})
     cli(server, "import", "imap", "pause", name)
+
+
+def fill_new_settings(server, tenant, marker, folder):
+    """Makes the settings that the previous release lacks."""
+    name, ann = tenant.name, tenant.ann["address"]
+    cli(server, "domain", "signature", name, "--text", "{name}, {domain}")
+    for level, who in [("--customer", name), ("--domain", name), ("--account", ann)]:
+        cli(server, "retention", "set", level, who, "--folder", "trash", "--days", 4000, "--confirm", who)
+    cli(server, "account", "mailing-list", ann, "--enabled", "yes")
     # This comes last, so that the archive gets no copy of the mail.
-    cli(server, "journal", "set", tenant.name, f"admin@{tenant.name}")
+    cli(server, "journal", "set", name, f"admin@{name}")

@@ -52,6 +52,7 @@ def receiver(tmp_path_factory):
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as made:
         made.socket = authority.issue("127.0.0.1").context().wrap_socket(made.socket, server_side=True, do_handshake_on_connect=False)
         made.endpoints, made.origin = {}, f"https://127.0.0.1:{made.server_port}"
+        made.authority = authority.path
         made.config = f'[egress]\nallow_networks = ["127.0.0.1/32"]\nca = "{authority.path}"\n'
         threading.Thread(target=made.serve_forever, args=(0.05,), daemon=True).start()
         yield made
