@@ -10,6 +10,8 @@ import pytest
 
 import mail
 from api import metrics
+from clock import Clock, check
+from conftest import needs
 from jmap import Jmap, held
 from nodes import Server
 from tenants import Tenant, call, console, home
@@ -229,6 +231,23 @@ def test_a_copy_expires_only_if_its_sender_gets_a_dsn(new_server):
     mail.wait_for(lambda: not console(server, "GET", "/queue")["items"], "the deliveries")
     assert len(stored(server, ours.ann)) == len(addresses) + 2 and stored(server, forged, subject="") == []
     assert len(search(server, "search=hello&status=bounced")) == 1
+
+
+@needs("gcc")
+def test_a_waiting_copy_concerns_only_the_domain_of_its_mailbox(new_server, tmp_path):
+    clock = Clock(tmp_path)
+    server = new_server(accounts=1, config=settings(), environment=clock.environment)
+    ours, forged, remote = Tenant(server), Tenant(server), Tenant(server)
+    fill(server, ours.ann)
+    address = lead(server, "alias", ours.bob, ours.ann)
+    send(mail.smtp(server), forged.ann["address"], [address])
+    submit(server, remote.ann, ["joe@far.test"])
+    mail.wait_for(lambda: queued(server, address)[0]["last_reply"], "the first attempt")
+    clock.advance(1)
+    mail.wait_for(lambda: check(server, "queue")["status"] == "failed", "the check")
+    assert check(server, "queue")["names"] == ["far.test"]
+    stuck = [console(server, "GET", f"/domains/{one.name}/warnings")["stuck_messages"] for one in (ours, forged, remote)]
+    assert stuck == [1, 0, 1]
 
 
 def test_mail_that_nobody_would_get_is_deferred_once_no_copy_can_wait(server, ours):

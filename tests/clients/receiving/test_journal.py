@@ -357,9 +357,12 @@ def test_a_copied_token_keeps_no_delivered_message_from_the_journal(node, relay)
     token = f"X-Journal-Token: {email.message_from_bytes(firm.reports('seen')[0].raw)['X-Journal-Token']}\r\n"
     receive(node, [firm.bob["address"]], "disguised", fields=f"X-MS-Journal-Report:\r\n{token}")
     assert len(inbox(node, firm.bob)) == len(firm.reports("disguised")) == 1
-    receive(node, [firm.bob["address"]], "loop", fields=f"X-MS-Journal-Report:\r\n{token}{token}")
+    other = Firm(node, relay)
+    receive(node, [firm.bob["address"], other.bob["address"]], "loop", fields=f"X-MS-Journal-Report:\r\n{token}{token}")
     assert len(inbox(node, firm.bob)) == 1 and firm.reports("loop") == []
-    mail.wait_for(lambda: search(node, "search=loop&status=discarded", firm.bob), "the log")
+    assert len(inbox(node, other.bob)) == len(other.reports("loop")) == 1
+    logged = mail.wait_for(lambda: search(node, "search=loop&status=discarded", firm.bob), "the log")
+    assert "loop of journal reports" in json.dumps(logged)
 
 
 def test_refused_reports_can_be_discarded_alone(node, relay):
@@ -408,8 +411,8 @@ def test_a_journal_is_listed_among_the_settings_of_its_author(node, relay):
     assert call(node, firm.admin, "PUT", firm.path, wanted)[0] == 200 and left(node, firm) == set()
     output = node.command("account", "take-back", firm.admin["username"], "--yes").stdout
     assert f"review: {firm.name}: journal {vault['address']}" in output and left(node, firm) == listed
-    node.command("domain", "former-staff", "revoke", firm.name, "--kind", "journal")
-    assert firm.state()["archive"] is None
+    output = node.command("domain", "former-staff", "revoke", firm.name, "--all").stdout
+    assert f"the journal of {firm.name} has ended" in output and firm.state()["archive"] is None
 
 
 def test_a_customer_proves_its_archive_and_reaches_no_closed_account(node, relay):

@@ -106,7 +106,7 @@ impl FormerStaffCommand {
                 chosen.retain(|one| ids.is_empty() || ids.contains(&one.id));
                 let result = revoke(client, &selection.name, &chosen)?;
                 context.output.done(&result, &format!("settings revoked: {}", result.revoked.len()))?;
-                report_refusals(context, &result)
+                report_outcome(context, &result)
             }
         }
     }
@@ -132,7 +132,13 @@ pub(super) fn in_prose(setting: &wire::FormerStaffSetting) -> String {
     format!("{}: {}{value}", setting.address, setting.kind)
 }
 
-fn report_refusals(context: &Context, result: &wire::RevokedSettings) -> Result<(), CliError> {
+/// Names the journals that have ended, whose gap cannot be filled later, and the settings that remain.
+fn report_outcome(context: &Context, result: &wire::RevokedSettings) -> Result<(), CliError> {
+    for journal in result.revoked.iter().filter(|one| one.kind == wire::StaffSettingKind::Journal) {
+        let domain = &journal.address;
+        let command = format!("estafette journal set {domain} ARCHIVE");
+        context.output.line(&format!("the journal of {domain} has ended; `{command}` starts another"))?;
+    }
     for refusal in &result.refused {
         context.output.line(&format!("not revoked: {}: {}", in_prose(&refusal.setting), refusal.message))?;
     }
@@ -178,7 +184,7 @@ pub(super) fn review_role(
     let lines: Vec<String> =
         results.revoked.iter().map(|one| format!("revoked: {}", in_prose(one))).collect();
     context.output.lines(&lines)?;
-    report_refusals(context, &results)
+    report_outcome(context, &results)
 }
 
 /// The domains in which an account is a delegate or the reseller, and its username.

@@ -1,9 +1,11 @@
 //! Finds the mail that is stuck in the queue, in one bounded pass for the server and all domains.
+//!
+//! A copy for a full or suspended mailbox may never expire, so it concerns only the domain of that mailbox.
 
 use crate::Health;
 use estafette_directory::Directory;
 use estafette_node::admission::{Claimant, metered, offload};
-use estafette_queue::{EntryInfo, Filter};
+use estafette_queue::{EntryInfo, Filter, RecipientInfo};
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address, DomainId};
 use std::collections::{BTreeSet, HashMap};
@@ -75,7 +77,7 @@ impl Stuck {
                 *self.by_domain.entry(domain).or_default() += 1;
             }
             if age_ms(entry) >= OPERATOR_AFTER_MS && self.destinations.len() < DESTINATIONS_MAX {
-                let waiting = entry.recipients.iter().filter(|recipient| recipient.state == "waiting");
+                let waiting = waiting_recipients(entry).filter(|recipient| !waits_for_mailbox(recipient));
                 let domains = waiting.filter_map(|recipient| recipient.address.rsplit('@').next());
                 self.destinations.extend(domains.map(str::to_lowercase));
             }
@@ -83,13 +85,27 @@ impl Stuck {
     }
 }
 
+fn waiting_recipients(entry: &EntryInfo) -> impl Iterator<Item = &RecipientInfo> {
+    entry.recipients.iter().filter(|recipient| recipient.state == "waiting")
+}
+
+/// Whether a local recipient was last deferred for the status of its mailbox (RFC 3463 §3.3).
+fn waits_for_mailbox(recipient: &RecipientInfo) -> bool {
+    let status = recipient.last_reply.as_deref().and_then(|reply| reply.split(' ').nth(1));
+    recipient.account.is_some() && status.is_some_and(|status| status.starts_with("4.2."))
+}
+
 /// The hosted domains that sent a queued message, or whose accounts wait for it.
 fn domains_of(directory: &Directory, entry: &EntryInfo) -> BTreeSet<DomainId> {
-    let waiting = entry.recipients.iter().filter(|recipient| recipient.state == "waiting");
-    let accounts = entry.submitter.into_iter().chain(waiting.filter_map(|recipient| recipient.account));
-    let of_accounts = accounts.filter_map(|id| directory.account(AccountId(id))?.domain);
-    let sender = Address::parse(&entry.sender).ok();
-    of_accounts
-        .chain(sender.and_then(|sender| Some(directory.receiving_domain(&sender.domain)?.id)))
-        .collect()
+    let domain_of = |id: u64| directory.account(AccountId(id))?.domain;
+    let mut domains: BTreeSet<DomainId> =
+        waiting_recipients(entry).filter_map(|recipient| domain_of(recipient.account?)).collect();
+    let is_for_mailboxes =
+        waiting_recipients(entry).next().is_some() && waiting_recipients(entry).all(waits_for_mailbox);
+    if !is_for_mailboxes {
+        let sender = Address::parse(&entry.sender).ok();
+        domains.extend(entry.submitter.and_then(domain_of));
+        domains.extend(sender.and_then(|sender| Some(directory.receiving_domain(&sender.domain)?.id)));
+    }
+    domains
 }

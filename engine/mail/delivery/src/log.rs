@@ -362,6 +362,9 @@ impl Builder<'_> {
             _ if is_remote => {
                 (Destination::Remote(first.address.clone()), self.event(Status::Queued, phrase!("queued")))
             }
+            _ if self.plan.looped.contains(&owner) => {
+                (Destination::None, self.event(Status::Discarded, phrase!("discarded-journal-loop")))
+            }
             _ if is_discarded => (
                 Destination::None,
                 self.event(Status::Discarded, sieve(account).unwrap_or(phrase!("discarded"))),

@@ -102,6 +102,8 @@ pub(crate) struct Plan {
     pub(crate) foreign_owners: BTreeSet<usize>,
     /// Recipients with the accounts whose Sieve scripts discarded the message.
     pub(crate) discarded: Vec<(usize, AccountId)>,
+    /// The recipients that get nothing, because the message is the loop of a journal that covers them.
+    pub(crate) looped: BTreeSet<usize>,
     /// Who has the message forwarded to each remote address.
     pub(crate) forwarders: HashMap<Address, Party>,
     /// All forwarders that name each remote address, with the recipients that lead to them.
@@ -258,12 +260,22 @@ impl Plan {
         found
     }
 
-    /// Removes all targets, so that the message is accepted and discarded.
-    pub(crate) fn discard(&mut self) {
-        self.mailboxes.clear();
-        self.outside.clear();
-        self.auto_replies.clear();
-        self.foreign_owners.clear();
+    /// Removes the targets to which only the recipients `looped` lead. Their mail is accepted and discarded.
+    pub(crate) fn end_journal_loop(&mut self, looped: BTreeSet<usize>) {
+        let remains = |owners: &mut Owners| {
+            let ended = owners.extract_if(.., |owner| looped.contains(owner)).count();
+            ended == 0 || !owners.is_empty()
+        };
+        for of_shard in self.mailboxes.values_mut() {
+            of_shard.retain_mut(|mailbox| remains(&mut mailbox.owners));
+        }
+        self.mailboxes.retain(|_, of_shard| !of_shard.is_empty());
+        self.known_mailboxes.clear();
+        self.outside.retain_mut(|(_, owners)| remains(owners));
+        self.known_addresses.clear();
+        self.auto_replies.retain(|reply| !looped.contains(&reply.owner));
+        self.foreign_owners.retain(|owner| !looped.contains(owner));
+        self.looped = looped;
     }
 
     /// Returns the mailbox of an account, until the copies are expanded.

@@ -58,7 +58,7 @@ impl Schedule {
     pub(crate) fn deadline_ms(&self, entry: &Entry, now_ms: u64) -> u64 {
         let delay = self.delay_ms(entry).filter(|delay| *delay > now_ms);
         let end = Some(self.end_ms(entry)).filter(|end| *end > now_ms);
-        // After expiry, an entry remains only if its results could not be recorded.
+        // After expiry, an entry remains if it waits for a mailbox, or if its results were not recorded.
         delay.into_iter().chain(end).min().unwrap_or(now_ms.saturating_add(ms(self.retry_max)))
     }
 

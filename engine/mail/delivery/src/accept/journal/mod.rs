@@ -5,7 +5,7 @@
 //! - A report is never routed, so it passes no filter, script, forward or further journal here.
 //! - Only this server delivers a message that claims to be a report to one of its archives.
 //! - A report that returns is journaled like any message. A loop ends by discarding a message, never by
-//!   delivering one without a report.
+//!   delivering one without a report. The recipients that do not lead to that journal still get it.
 //! - Service mail is not journaled, because its links open accounts.
 
 mod parties;
@@ -23,6 +23,7 @@ use estafette_node::admission::{offload, pace};
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, BodyType, DomainId, ForwardPath};
 use parties::Report;
+use std::collections::BTreeSet;
 
 /// The field by which archivers recognise a report (MS-XJRNL §2.2). Some need exactly this case.
 const REPORT_FIELD: &str = "X-MS-Journal-Report";
@@ -82,13 +83,14 @@ impl Acceptor {
         }
         self.refuse_forged_reports(incoming, plan).await;
         let mut reports = self.plan_reports(incoming, addressees, plan).await;
-        if let Some(report) = self.find_loop(incoming, &reports).await {
-            tracing::warn!(queue_id = %incoming.id, domain = %report.name, "journal loop: the report of a returned report is discarded");
-            plan.discard();
-            return;
+        let looped = self.looped_recipients(incoming, &reports).await;
+        if !looped.is_empty() {
+            plan.end_journal_loop(looped);
         }
+        reports.retain(|report| !report.owners.is_subset(&plan.looped));
         if defer_full(&self.directory().read(), incoming, &reports, plan) {
             reports = self.plan_reports(incoming, addressees, plan).await;
+            reports.retain(|report| !report.owners.is_subset(&plan.looped));
         }
         for report in reports {
             pace().await;
@@ -100,20 +102,23 @@ impl Acceptor {
         }
     }
 
-    /// Returns the report of a journal whose loop this message is.
-    async fn find_loop<'a>(&self, incoming: &Incoming, reports: &'a [Report]) -> Option<&'a Report> {
+    /// Returns the recipients that lead to a journal whose loop this message is. They are not refused,
+    /// because the other journal would keep each refused report until it defers the mail of its domain.
+    async fn looped_recipients(&self, incoming: &Incoming, reports: &[Report]) -> BTreeSet<usize> {
         let message = &incoming.body;
+        let mut looped = BTreeSet::new();
         // An unreadable message cannot be reported either, which defers it.
-        if reports.is_empty() || !claims_to_be_report(&header_of(message).await.ok()?) {
-            return None;
+        if reports.is_empty() || !header_of(message).await.is_ok_and(|header| claims_to_be_report(&header)) {
+            return looped;
         }
         for report in reports.iter().filter(|report| !report.is_sent) {
             pace().await;
             if loops::journal_rounds(self.directory(), &report.name, message) >= LOOP_ROUNDS {
-                return Some(report);
+                tracing::warn!(queue_id = %incoming.id, domain = %report.name, "journal loop: the report of a returned report is discarded");
+                looped.extend(&report.owners);
             }
         }
-        None
+        looped
     }
 
     async fn queue_report(

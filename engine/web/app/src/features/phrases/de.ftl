@@ -315,6 +315,7 @@ phrase-bounced = als unzustellbar zurückgesendet
 phrase-report = als DMARC- oder TLS-Bericht gespeichert
 phrase-rejected = abgewiesen
 phrase-deferred = zurückgestellt
+phrase-discarded-journal-loop = verworfen, um eine Schleife von Journalberichten zu beenden
 phrase-discarded-policy = gemäß den Einstellungen des Kontos verworfen
 phrase-forwarding = zur Weiterleitung angenommen
 phrase-administrator-tagged = nicht weitergeleitet, sondern als Spam gekennzeichnet dem Domain-Administrator zugestellt

@@ -321,6 +321,7 @@ phrase-bounced = bounced
 phrase-report = stored as a DMARC or TLS report
 phrase-rejected = rejected
 phrase-deferred = deferred
+phrase-discarded-journal-loop = discarded to end a loop of journal reports
 phrase-discarded-policy = discarded by the account's policy
 phrase-forwarding = accepted for forwarding
 phrase-administrator-tagged = not forwarded, but tagged as spam and delivered to the domain administrator

@@ -318,6 +318,7 @@ phrase-bounced = retourné à l’expéditeur
 phrase-report = enregistré comme rapport DMARC ou TLS
 phrase-rejected = refusé
 phrase-deferred = retardé
+phrase-discarded-journal-loop = supprimé pour arrêter une boucle de rapports de journal
 phrase-discarded-policy = supprimé par le réglage antispam du compte
 phrase-forwarding = accepté pour transfert
 phrase-administrator-tagged = non transféré, mais marqué comme spam et remis à l’administrateur du domaine

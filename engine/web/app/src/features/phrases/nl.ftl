@@ -313,6 +313,7 @@ phrase-bounced = als onbestelbaar teruggestuurd
 phrase-report = opgeslagen als DMARC- of TLS-rapport
 phrase-rejected = geweigerd
 phrase-deferred = uitgesteld
+phrase-discarded-journal-loop = weggegooid om een lus van journaalrapporten te beëindigen
 phrase-discarded-policy = weggegooid volgens de instellingen van het account
 phrase-forwarding = aangenomen om door te sturen
 phrase-administrator-tagged = niet doorgestuurd, maar als spam gemarkeerd en bij de domeinbeheerder bezorgd
