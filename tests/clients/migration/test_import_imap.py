@@ -21,7 +21,7 @@ from test_import_dovecot import cli, config, create_domains
 pytestmark = [pytest.mark.tier("full", "any_driver"), needs(*PROGRAMS)]
 PASSWORD = "an old password 1"
 NAMES = "whole swap body size hosts ids rules keywords welcome-imap welcome-dovecot used crlf unopened many changed late compared acl".split()
-NAMES += ["twin-host", "twin-name", "twin-drained", "silent-copy", "silent-move"]
+NAMES += ["twin-host", "twin-name", "twin-drained", "twin-move", "twin-files", "pop-copy", "pop-move"]
 
 
 class Namespaces(OldServer):
@@ -195,13 +195,12 @@ def test_a_folder_replaces_another_with_the_same_uidvalidity(cyrus, new):
         else:
             pytest.fail("Cyrus has given each folder its own UIDVALIDITY")
         # The messages have the same size and date.
-        append(client, "INBOX", text("proof"))
         append(client, a, text("gone"))
         append(client, b, text("kept"))
         account.copy()
         ok(client.delete(a)), ok(client.rename(b, a))
     account.copy()
-    assert account.bodies() == {"INBOX": {1: text("proof")}, a: {1: text("kept")}}
+    assert account.bodies() == {a: {1: text("kept")}}
     account.assert_equal()
     assert account.copy()["added"] == 0
 
@@ -259,27 +258,43 @@ def test_another_server_with_the_same_login_and_uidvalidity_expunges_nothing(dov
         "First": [text("first")], "INBOX": [text("of the second server")]}
 
 
-@pytest.mark.parametrize("way", ["copy", "move"])
-def test_a_server_that_has_none_of_the_copied_messages_expunges_nothing(dovecot, new, way):
-    """No UID contradicts the second server. The import finds it under the same name, and the move under another."""
-    account = Account(dovecot, new, f"silent-{way}", migrates=True)
+@pytest.mark.parametrize("way", ["move", "files"])
+def test_a_move_takes_a_common_uidvalidity_for_no_proof(dovecot, new, way):
+    """No UID contradicts the second server. The first was read under another name, or from its files."""
+    account = Account(dovecot, new, f"twin-{way}", migrates=True)
     replace_maildir(account, 1, "first")
-    account.drop(".Work/cur/2.a:2,", text("work"))
-    account.copy(host=["--host", "localhost", *dovecot.host()[2:]] if way == "move" else None)
+    if way == "files":
+        cli(new, "import", "dovecot", dovecot.maildir(account.name), "--account", account.address)
+    else:
+        account.copy(host=["--host", "localhost", *dovecot.host()[2:]])
     replace_maildir(account, 5, "of the second server")
-    # Later passes find messages of the second server, and so take it for proven.
-    if way == "copy":
-        account.copy()
+    if way == "files":
+        account.move()
+        assert account.bodies() == {"INBOX": {5: text("of the second server"), 6: text("first")}}
+    else:
+        assert "may be another one" in account.move(status=1)["error"]
+
+
+@pytest.mark.parametrize("way", ["copy", "move"])
+def test_mail_that_a_pop3_client_deletes_between_two_passes_does_not_return(dovecot, new, way):
+    """The move finds the server under another name."""
+    account = Account(dovecot, new, f"pop-{way}", migrates=True)
+    with account.there() as client:
+        append(client, "INBOX", text("fetched"))
+        account.copy(host=["--host", "localhost", *dovecot.host()[2:]] if way == "move" else None)
+        expunge(client, "INBOX", "1")
     getattr(account, way)()
-    assert account.bodies() == {
-        "Before import": {1: text("first")}, "Before import/Work": {1: text("work")}, "INBOX": {5: text("of the second server")}}
+    assert account.bodies() == {}
 
 
 def test_the_rights_on_shared_folders_are_reported_as_left_out(cyrus, new):
     account = Account(cyrus, new, "acl", migrates=True)
     with account.there() as client:
         ok(client.create("Team")), ok(client.create("Own")), ok(client.setacl("Team", "whole", "lr"))
-    job, row = account.copy(status=1), account.move(status=1)
+        ok(client.setacl("Own", MASTER[0], "lr"))
+        job = account.copy("--master", MASTER[0], password=MASTER[1], status=1)
+        ok(client.deleteacl("Own", MASTER[0]))
+    row = account.move(status=1)
     assert (job["state"], row["phase"]) == ("done", "moved")
     for notes in (job["notes"], row["notes"]):
         assert [note.split(": ")[-1] for note in notes if note.startswith("left out:")] == ["Team"]

@@ -147,15 +147,14 @@ def test_a_large_folder_is_taken_over_and_an_excluded_one_stays(dovecot, new):
     account.assert_equal()
 
 
-def test_imported_mail_that_a_pop3_client_has_deleted_does_not_return_to_the_inbox(dovecot, new):
+def test_imported_mail_that_a_pop3_client_has_deleted_does_not_return(dovecot, new):
     account = Account(dovecot, new, "drained", migrates=True)
     with account.there() as client:
         append(client, "INBOX", text("fetched"))
         copy_files(account)
         expunge(client, "INBOX", "1")
     account.move()
-    # Nothing tells this mailbox from that of another server, so its copies are kept.
-    assert account.bodies() == {"Before import": {1: text("fetched")}}
+    assert account.bodies() == {}
 
 
 @pytest.mark.parametrize("name", ["tested", "unlisted"])

@@ -241,6 +241,23 @@ def test_a_cut_off_stops_the_mail_that_was_scheduled_before_it(server, relay, an
 
 
 @pytest.mark.tier("full", "three_nodes", "any_driver")
+def test_a_revoked_token_stops_its_scheduled_mail_and_a_full_mailbox_gets_the_notice(server, relay, ann):
+    own = ann["address"]
+    to, = strangers(1)
+    _, token = call(server, ann, "POST", "/api-tokens", {"name": "script", "areas": ["jmap"]})
+    await_directory(server)
+    script = Jmap(server, headers={"authorization": f"Bearer {token['secret']}"})
+    email = script.draft(own, to, to)
+    submission = script.submit(email, envelope=held(own, to, 8))["id"]
+    assert call(server, ann, "DELETE", f"/api-tokens/{token['token']['id']}")[0] < 300
+    console(server, "PATCH", f"/accounts/{own}", {"quota": 1})
+    owner = Jmap(server, ann)
+    mail.wait_for(lambda: owner.get("EmailSubmission", submission)["deliveryStatus"][to]["delivered"] == "no", "the failure")
+    assert to not in reached(relay)
+    assert owner.subjects() == ["Your message was not sent"] and owner.get("Email", email)["subject"] == to
+
+
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 @pytest.mark.parametrize("scope", ["domain", "customer"])
 def test_a_limit_covers_subdomains_and_the_domains_of_a_customer(server, scope):
     admin, node = new_domain(server), server.nodes[0]

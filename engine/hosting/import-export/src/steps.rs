@@ -4,12 +4,12 @@
 use bytes::Bytes;
 use estafette_directory::{Change, OwnerChange};
 use estafette_mailbox::{
-    AccountRef, Action, COMMAND_MESSAGES_MAX, Flags, MailboxName, Mirror, MirrorKey, MirrorMessage,
-    MirrorStep, Mirrored, Refusal, Response, SourceFolder, read,
+    AccountRef, Action, Flags, MailboxName, Mirror, MirrorKey, MirrorMessage, MirrorStep, Mirrored, Refusal,
+    Response, SourceFolder, read,
 };
 use estafette_mailstore::{Error, MailStore};
 use estafette_storage::BlobHash;
-use estafette_types::{AccountId, MailboxId, Uid, UidSet};
+use estafette_types::{AccountId, Uid};
 use std::sync::Arc;
 
 /// The number of bytes of a message in which its header is sought.
@@ -45,47 +45,6 @@ fn mirrored(response: Response) -> Result<Mirrored, Error> {
 /// The mailbox for the messages that would keep another one from taking the UIDs of the source.
 pub(crate) fn aside() -> Option<MailboxName> {
     MailboxName::parse("Before import").ok()
-}
-
-/// The mailbox that keeps the copies of the mailbox `name` if their source is in doubt.
-pub(crate) fn aside_for(name: &MailboxName) -> Option<MailboxName> {
-    let aside = aside()?;
-    if name.is_inbox() {
-        return Some(aside);
-    }
-    // The longer name may exceed a limit.
-    Some(MailboxName::parse(&format!("{aside}/{name}")).unwrap_or(aside))
-}
-
-/// Moves messages to the mailbox `to`, which is created if there are any.
-pub(crate) async fn move_to(
-    mail: &Arc<MailStore>,
-    account: AccountId,
-    from: MailboxId,
-    mut uids: UidSet,
-    to: &MailboxName,
-) -> Result<(), Error> {
-    if uids.is_empty() {
-        return Ok(());
-    }
-    let at = mail.account_ref(account).ok_or(Refusal::NoAccount)?;
-    let execute = |action| mail.execute(at, action, Vec::new());
-    match execute(Action::Create { name: to.clone(), special_use: None }).await?.1 {
-        Response::Refused(Refusal::Exists) => {}
-        Response::Refused(refusal) => return Err(refusal.into()),
-        _ => drop(execute(Action::Subscribe { name: to.clone(), subscribed: true }).await?),
-    }
-    let name = to.clone();
-    let found = mail.read_account(at, move |view| Ok(read::mailbox_by_name(view.rows(), view.at(), &name)?));
-    let to = found.await?.ok_or(Refusal::NoMailbox)?.0.mailbox;
-    while !uids.is_empty() {
-        let uids = uids.split_off_first(u32::try_from(COMMAND_MESSAGES_MAX).unwrap_or(u32::MAX));
-        let response = execute(Action::Move { from, to, uids, require_all: false }).await?.1;
-        if let Response::Refused(refusal) = response {
-            return Err(refusal.into());
-        }
-    }
-    Ok(())
 }
 
 /// Reads the first bytes of a stored message, which hold its header unless that is very long.

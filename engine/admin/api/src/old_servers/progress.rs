@@ -165,7 +165,7 @@ fn explain(obstacle: Obstacle) -> (Reason, &'static str) {
         ),
         Obstacle::LeftOut => (
             Reason::LeftOut,
-            "share the folders again, and copy those of other namespaces with `estafette import imap`",
+            "share the folders again; after `finish`, `estafette import imap --namespace` copies the others",
         ),
     }
 }

@@ -5,7 +5,7 @@ use super::response::Value;
 use super::{Client, Status, data, status_command, status_of};
 use crate::Error;
 use bytes::Bytes;
-use estafette_directory::FolderRules;
+use estafette_directory::{FolderRules, ImapSource};
 use estafette_imap::codec::utf7;
 use estafette_mailbox::{MAILBOXES_MAX, MailboxName, SUBSCRIPTIONS_MAX, SpecialUse};
 use estafette_mailfile::names;
@@ -116,17 +116,20 @@ fn path_of(name: &str, separator: Option<char>, prefix: &str) -> String {
     name.split(|c| Some(c) == separator).map(stored).collect::<Vec<_>>().join("/")
 }
 
-/// Whether the identifiers and rights of an `ACL` response (RFC 4314 §3.6) let anybody but `login` read.
-fn is_shared(entries: &[Value], login: &str) -> bool {
+/// Whether the identifiers and rights of an `ACL` response (RFC 4314 §3.6) let another user read. The
+/// master user does not count, because it often gets its rights only for the copy.
+fn is_shared(entries: &[Value], login: &str, master: Option<&str>) -> bool {
     let is_short_for = |name: &str, address: &str| {
         address.split_once('@').is_some_and(|(local, _)| local.eq_ignore_ascii_case(name))
     };
     entries.chunks(2).any(|entry| {
         let [identifier, rights] = entry else { return false };
         let name = identifier.text().unwrap_or_default();
-        let is_owner =
-            name.eq_ignore_ascii_case(login) || is_short_for(name, login) || is_short_for(login, name);
-        let is_guest = !is_owner && !name.starts_with('-') && !DEFAULT_IDENTIFIERS.contains(&name);
+        let is_named = |login: &str| {
+            name.eq_ignore_ascii_case(login) || is_short_for(name, login) || is_short_for(login, name)
+        };
+        let is_own = is_named(login) || master.is_some_and(is_named);
+        let is_guest = !is_own && !name.starts_with('-') && !DEFAULT_IDENTIFIERS.contains(&name);
         is_guest && rights.text().is_some_and(|rights| rights.contains('r'))
     })
 }
@@ -295,9 +298,12 @@ impl Client {
         Ok(survey)
     }
 
-    /// Returns the shown names of the folders that users other than `login` may read, as far as the
-    /// server tells.
-    pub(super) async fn shared(&mut self, folders: &[Folder], login: &str) -> Result<Vec<String>, Error> {
+    /// Returns the shown names of the folders that other users may read, as far as the server tells.
+    pub(super) async fn shared(
+        &mut self,
+        folders: &[Folder],
+        source: &ImapSource,
+    ) -> Result<Vec<String>, Error> {
         // A server may end the connection after many unknown commands.
         let mut has_acl = false;
         let mut receive = |response| {
@@ -315,7 +321,7 @@ impl Client {
             let mut receive = |response| {
                 if let Some([name, entries @ ..]) = data(&response, "ACL")
                     && let Some(folder) = group.iter().find(|folder| name.bytes() == Some(&folder.raw))
-                    && is_shared(entries, login)
+                    && is_shared(entries, &source.login, source.master.as_deref())
                 {
                     shared.insert(folder.shown.clone());
                 }
@@ -405,9 +411,11 @@ mod tests {
     fn a_folder_is_shared_if_another_user_may_read_it() {
         let check = |acl: &'static str| {
             let entries: Vec<Value> = acl.split(' ').map(|word| Value::Atom(word.into())).collect();
-            is_shared(&entries, "jane@example.org")
+            is_shared(&entries, "jane@example.org", Some("master"))
         };
-        for acl in ["jane lra", "Jane@example.org lra anyone p -joe r", "owner lra administrators lra"] {
+        for acl in
+            ["jane lra", "Jane@example.org lra anyone p -joe r", "owner lra administrators lra", "master lr"]
+        {
             assert!(!check(acl), "{acl}");
         }
         for acl in ["jane lra joe lr", "anyone lr", "jane@example.net lr"] {

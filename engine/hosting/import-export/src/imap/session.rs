@@ -105,7 +105,7 @@ impl<'a> Session<'a> {
     pub(crate) async fn shared(&mut self, folders: &[Folder]) -> Result<Vec<String>, Error> {
         let source = self.transfer.source;
         self.position = Position::Nowhere;
-        self.client().await?.shared(folders, &source.login).await
+        self.client().await?.shared(folders, source).await
     }
 
     /// Asks for the folder that will be opened next, so that the server works while mail is stored.

@@ -15,6 +15,16 @@ use estafette_mailbox::{MirrorKey, MirrorStep, MirroredMessage, SourceFolder};
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The lowest UIDVALIDITY that is taken for a time or a random number. Lower ones come from a constant or a
+/// counter, which is the same on many servers.
+const DISTINCT_UID_VALIDITY_MIN: u32 = 1_000_000;
+
+/// Whether the UIDVALIDITY of a folder is unlikely on another server. It then identifies the folder even
+/// without any message (RFC 9051 §2.3.1.1).
+pub(super) fn has_distinct_uid_validity(folder: &Folder) -> bool {
+    folder.status.as_ref().is_ok_and(|status| status.uid_validity.0.get() >= DISTINCT_UID_VALIDITY_MIN)
+}
+
 /// Whether `earlier` has the UIDVALIDITY of a folder, and no UIDs that the folder has never had.
 pub(super) fn has_uids_of(earlier: &SourceFolder, folder: &Folder) -> bool {
     folder.status.as_ref().is_ok_and(|status| {
@@ -41,6 +51,7 @@ impl Pass<'_> {
         let is_inbox = |one: &SourceFolder| one.name.as_ref() == inbox.name.as_ref().ok();
         let mut sources = BTreeMap::new();
         let is_moving = self.is_moving();
+        let is_distinct = has_distinct_uid_validity(inbox);
         let mut is_found = false;
         for one in all.iter().filter(|one| !self.is_own(one) && is_inbox(one)) {
             if has_uids_of(one, inbox) || (is_moving && one.uid_validity.is_none()) {
@@ -51,19 +62,12 @@ impl Pass<'_> {
             let mut folders: Vec<&SourceFolder> = all.iter().filter(|one| one.source == source).collect();
             folders.sort_by_key(|one| is_inbox(one));
             let likeness = self.likeness(session, &folders, &survey.folders).await?;
-            if likeness.is_lt() || (likeness.is_eq() && !(is_moving && has_uids)) {
+            if likeness.is_lt() || (likeness.is_eq() && !(is_moving && has_uids && is_distinct)) {
                 continue;
             }
             is_found = true;
             session.count(&mut survey.omitted).await?;
             self.transfer.importer.require_unmoved(self.transfer.account).await?;
-            if likeness.is_eq() {
-                // Only the UIDVALIDITY speaks for this import, and the pass would sweep what it takes over.
-                let has_heir = |one: &&SourceFolder| {
-                    namesake(one, &survey.folders).is_some_and(|folder| has_uids_of(one, folder))
-                };
-                self.set_aside(&folders.iter().copied().filter(has_heir).collect::<Vec<_>>()).await?;
-            }
             for earlier in folders {
                 let heir = namesake(earlier, &survey.folders);
                 let is_left_out = heir.is_some_and(|folder| folder.status.is_err())

@@ -1,7 +1,7 @@
 //! One pass over all folders of an account on the old server.
 //!
-//! Nothing is expunged on the evidence of an incomplete listing, because a folder is left out, or for a
-//! server that has none of the copied messages. An error in one folder does not stop the others.
+//! Nothing is expunged on the evidence of an incomplete listing, or because a folder is left out. An
+//! error in one folder does not stop the others.
 
 mod folder;
 mod inherit;
@@ -317,7 +317,7 @@ impl Pass<'_> {
             return Ok(survey.folders);
         }
         let all = steps::source_folders(&self.transfer.importer.mail, self.transfer.account).await?;
-        self.recognize(session, &all, &mut survey).await?;
+        self.recognize(session, &all, &survey.folders).await?;
         let has_inherited = self.inherit(session, &all, &mut survey).await?;
         let shared = session.shared(&survey.folders).await?;
         session.prepare(survey.folders.first()).await;

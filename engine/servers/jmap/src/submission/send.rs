@@ -12,9 +12,10 @@ use estafette_jmap::email::{chunks, header_block};
 use estafette_jmap::submission::{Envelope, addresses_in, ignore_server_set};
 use estafette_jmap::{Capability, Error, Fields, Id, Object};
 use estafette_mailbox::{
-    AccountView, DeliveryId, Edit, Flags, HeldBlob, MailboxName, OBJECT_MAX_BYTES, ObjectKind,
+    AccountView, Action, DeliveryId, Edit, Flags, HeldBlob, MailboxName, NewMessage, OBJECT_MAX_BYTES,
+    ObjectKind,
 };
-use estafette_mailstore::{ImportedMessage, MailStore};
+use estafette_mailstore::{MailStore, UNLIMITED_WITH_GRACE};
 use estafette_smtp_server::{Rejected, StoredMessage, refusal_of_repeated};
 use estafette_storage::{NewBlob, now_ms};
 use estafette_types::{AccountId, Address, BodyType, EmailId};
@@ -29,6 +30,8 @@ const RETRY_MAX_MS: u64 = 24 * 3600 * 1000;
 const RECORD_MARGIN_BYTES: usize = 4096;
 /// The memory that a recipient takes in a response besides its address, in bytes.
 const RECIPIENT_RESPONSE_BYTES: usize = 2048;
+/// How far the notice of a failure may exceed the quota, in bytes. A DSN has the same allowance.
+const NOTICE_GRACE_BYTES: u64 = 1024 * 1024;
 /// The reply for the message of a guest that lacks the right `p`.
 const NO_MEMBER_REPLY: &str = "550 5.7.1 The sender may no longer send for this account";
 /// The reply for a message that an intruder may have scheduled.
@@ -374,12 +377,14 @@ fn notify(context: &Context, record: &Record, queue_id: [u8; 16], reply: &str) -
         .finish(Part::text(&(text("not-sent-body") + "\n")));
     let id = DeliveryId { message: queue_id, recipient: u32::MAX };
     let at = context.at;
-    let message =
-        ImportedMessage { id, flags: Flags::default(), date_ms: None, body: pieces.concat().into() };
-    context
-        .wait(|mail| async move { mail.import(at, MailboxName::inbox(), vec![message]).await })?
-        .or_fail()
-        .map(drop)
+    let contents = vec![(pieces.concat().into(), Flags::default(), None)];
+    let action = move |parsed: Vec<NewMessage>, quota: Option<u64>| {
+        let messages = parsed.into_iter().map(|message| (id, message)).collect();
+        let quota = quota.map_or(UNLIMITED_WITH_GRACE, |quota| quota.saturating_add(NOTICE_GRACE_BYTES));
+        Action::Import { name: MailboxName::inbox(), messages, quota: Some(quota) }
+    };
+    let store = |mail: Arc<MailStore>| async move { mail.commit_batch(at, contents, Box::new(action)).await };
+    context.wait(store)?.or_fail().map(drop)
 }
 
 fn send_one(context: &mut Context, id: u64) -> Result<(), Error> {

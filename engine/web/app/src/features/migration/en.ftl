@@ -195,4 +195,4 @@ old-servers-remedy-collection-failed = Keep its old mailbox and password until t
 old-servers-reason-awaits-password = Password unknown
 old-servers-remedy-awaits-password = Wait until the user has logged in, or set a password here.
 old-servers-reason-left-out = Folders or rights left out
-old-servers-remedy-left-out = Share its folders again, and import those of other namespaces.
+old-servers-remedy-left-out = Share its folders again. Import those of other namespaces once its domain is live.

@@ -195,4 +195,4 @@ old-servers-remedy-collection-failed = Conservez son ancienne boîte et son mot 
 old-servers-reason-awaits-password = Mot de passe inconnu
 old-servers-remedy-awaits-password = Attendez que l’utilisateur se connecte, ou définissez un mot de passe ici.
 old-servers-reason-left-out = Dossiers ou droits omis
-old-servers-remedy-left-out = Partagez à nouveau ses dossiers, et importez ceux des autres espaces de noms.
+old-servers-remedy-left-out = Partagez à nouveau ses dossiers. Importez ceux des autres espaces de noms une fois son domaine en service.
