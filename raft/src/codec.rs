@@ -328,6 +328,15 @@ mod tests {
     }
 
     #[test]
+    fn a_time_in_doubt_keeps_its_format() {
+        let bytes = [&b"\x83\x05\x01\x82\x01\x85\x07\x50"[..], &[4; 16], b"\x80\xf6\xf5"].concat();
+        let read = decode_entry(9, &bytes).unwrap();
+        let Payload::Normal(data) = &read.payload else { panic!("not commands") };
+        assert!(data.commands.time_in_doubt);
+        assert_eq!(encode_entry(&read), bytes);
+    }
+
+    #[test]
     fn log_metadata_round_trips() {
         let vote = Vote::new_committed(7, 3);
         assert_eq!(decode_vote(&encode_vote(&vote)).unwrap(), vote);

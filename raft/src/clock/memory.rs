@@ -88,3 +88,15 @@ impl Memory {
         std::fs::rename(dir.join(NEW_FILE), dir.join(FILE))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_file_keeps_its_format() {
+        let boot = Some(Boot { id: "b".into(), uptime_ms: 1 });
+        let memory = Memory { boot, wall_ms: 2, steady_ms: 3, trusted_ms: 4, downtime_ms: 5 };
+        assert_eq!(estafette_record::encode(&memory), b"\x85\x82\x61b\x01\x02\x03\x04\x05");
+    }
+}

@@ -349,6 +349,35 @@ mod tests {
     }
 
     #[test]
+    fn the_calls_of_version_0_2_keep_their_format() {
+        let vote = VoteRow::from(&Vote::new_committed(1, 2));
+        let blob = BlobHead { hash: [7; 32], len: 4, transfer: Transfer::Separate, checksum: Some(300) };
+        let part = BlobPart {
+            transfer: 1,
+            hash: [7; 32],
+            offset: 2,
+            last: true,
+            structure_bytes: 3,
+            len: 4,
+            checksum: Some(300),
+        };
+        let calls = [
+            Rpc::Vote {
+                pre: false,
+                vote,
+                last: None,
+                transfer: true,
+                generation: Some(3),
+                transfer_from: Some(vote),
+            },
+            Rpc::Propose { command_bytes: 3, blobs: vec![blob], reads: false },
+            Rpc::BlobPart(part),
+            Rpc::Progress,
+        ];
+        fixture::check("src/tests/fixtures/wire_4.hex", calls.map(|call| fixture::record(&call, &call)));
+    }
+
+    #[test]
     fn damage_is_an_error_and_never_a_panic() {
         let whole = request(
             &Request {

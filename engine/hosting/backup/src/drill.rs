@@ -176,3 +176,16 @@ fn count_lacking(live: &Live, store: &Store, restored: AccountRef) -> Result<Opt
     })?;
     Ok(is_comparable.then_some(lacking))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_outcome_keeps_its_format() {
+        let error = Some("e".into());
+        let drill = Drill { time_ms: 70_000, backup: Some("b".into()), accounts: 3, messages: 300, error };
+        let line = estafette_fixture::row(OBJECT.as_bytes(), &format::encode(VERSION, &drill));
+        estafette_fixture::check("src/fixtures/drill.hex", [line]);
+    }
+}

@@ -324,4 +324,30 @@ mod tests {
         let Some(Node::Parts(parts)) = Node::parse(&parts) else { panic!("no parts") };
         assert_eq!((parts[0].family(), parts[0].prefix()), (Some(Family::Row), &b"a"[..]));
     }
+
+    #[test]
+    fn a_manifest_and_a_part_keep_their_format() {
+        let manifest = Manifest {
+            id: "b".into(),
+            positions: [(GroupId(16), (2, 300))].into(),
+            life: Some(3),
+            inferred_lives: [("a".into(), 4)].into(),
+            cluster: Some([7; 16]),
+            missing_shards: [(5, 70_000)].into(),
+            cluster_format: Some(4),
+            ..Manifest::default()
+        };
+        let part = Part {
+            name: "n".into(),
+            family: "row".into(),
+            range: vec![1]..vec![2],
+            account: Some((5, 6)),
+            root: [9; 32],
+            scope: Some(300),
+            usage: Some((7, 8)),
+        };
+        let lines =
+            [estafette_fixture::record(&manifest, &manifest), estafette_fixture::record(&part, &part)];
+        estafette_fixture::check("src/fixtures/manifest.hex", lines);
+    }
 }

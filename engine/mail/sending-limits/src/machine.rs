@@ -378,6 +378,19 @@ mod tests {
     }
 
     #[test]
+    fn suspect_texts_keep_their_format() {
+        let Command::Add(batch) = batch(1, 5, ACCOUNT) else { panic!("not a batch") };
+        let sketch = estafette_spam_checks::sketch::Sketch { features: vec![300], ..Default::default() };
+        let text = SuspectText { time_ms: 5, is_spam: true, sketch };
+        let command = Command::Add(Batch { texts: Some(vec![(AccountId(7), text)]), ..batch });
+        let mut lines = vec![estafette_fixture::record(&command, &command)];
+        for (key, row) in State::default().apply(command) {
+            lines.push(estafette_fixture::row(&key, &encode(&row.unwrap())));
+        }
+        estafette_fixture::check("src/texts.hex", lines);
+    }
+
+    #[test]
     fn no_command_fails_at_the_boundaries() {
         let forget = Command::Forget { account: AccountId(7), enclosing: vec![Subject::Domain(DomainId(1))] };
         let script = [

@@ -119,3 +119,33 @@ impl Order {
         Reopening { backup_ms: self.manifest.oldest_ms(), now_ms, skipped_ms, new_uid_validity }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The directory keeps the order while the restore runs, so an upgraded node must read it.
+    #[test]
+    fn an_order_keeps_its_format() {
+        let access = Access {
+            repository: "a".into(),
+            key: "b".into(),
+            s3_endpoint: "c".into(),
+            s3_region: "d".into(),
+            s3_access_key_id: "e".into(),
+            s3_secret_key: "f".into(),
+            as_of_ms: Some(300),
+        };
+        let order = Order {
+            access,
+            manifest: Manifest::default(),
+            pin: Some("g".into()),
+            keeps_cold: true,
+            now_ms: 70_000,
+            skipped_ms: 80_000,
+            new_uid_validity: false,
+        };
+        let line = estafette_fixture::row(b"order", &estafette_record::encode(&order));
+        estafette_fixture::check("src/fixtures/order.hex", [line]);
+    }
+}

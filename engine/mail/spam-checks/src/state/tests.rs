@@ -8,6 +8,7 @@ use std::ops::Range;
 
 mod bulk;
 mod customers;
+mod fixtures;
 
 const NOW: u64 = 1_800_000_000_000;
 

@@ -388,4 +388,15 @@ mod tests {
         bench.apply(31, []);
         assert_eq!(bench.rows(), 0);
     }
+
+    /// Replaying a log must produce the same rows in every version.
+    #[test]
+    fn changes_lead_to_the_same_rows() {
+        let bench = Bench::new();
+        bench.apply(0, [report(17, 1), Change::Linked(vec![LINK])]);
+        let range = estafette_spam_checks::state::key_range();
+        let rows = bench.store.scan(Family::SharedState, range, Direction::Forward).unwrap();
+        let lines = rows.map(Result::unwrap).map(|row| estafette_fixture::row(&row.key, &row.value));
+        estafette_fixture::check("src/memory/rows.hex", lines);
+    }
 }

@@ -9,6 +9,7 @@ use std::mem::discriminant;
 const COMMANDS: &str = "src/fixtures/commands.hex";
 const RESPONSES: &str = "src/fixtures/responses.hex";
 const ROWS: &str = "src/fixtures/rows.hex";
+const CHARGED_ROWS: &str = "src/fixtures/charged_rows.hex";
 const JOURNAL_ROWS: &str = "src/fixtures/journal_rows.hex";
 
 const STATES: [State; 6] =
@@ -147,6 +148,21 @@ fn a_journal_report_leads_to_the_same_rows() {
     report.control.journal = Some(JournalReport { domain: 7, scope: estafette_model::JournalScope::Domain });
     run(&store, 70_000, &Command::Enqueue { id: EntryId([1; 16]), entry: Box::new(report) });
     fixture::check(JOURNAL_ROWS, rows(&store).iter().map(|(key, value)| fixture::row(key, value)));
+}
+
+/// The domain that pays for an entry is also a part of its lane, and so of a key.
+#[test]
+fn a_charged_entry_leads_to_the_same_rows() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = store(folder.path());
+    let account = estafette_types::AccountId(258);
+    let mut charged = entry(vec![recipient("a@example.net")]);
+    charged.control.charged_to = Some(estafette_types::DomainId(300));
+    charged.control.about = Some(account);
+    let forwarders = crate::Forwarders { is_ham: Some(true), list: Some(account), ..Default::default() };
+    charged.control.forwarders.insert(0, forwarders);
+    run(&store, 70_000, &Command::Enqueue { id: EntryId([1; 16]), entry: Box::new(charged) });
+    fixture::check(CHARGED_ROWS, rows(&store).iter().map(|(key, value)| fixture::row(key, value)));
 }
 
 #[test]
