@@ -207,8 +207,44 @@ def test_the_last_mail_returns_although_the_address_has_passed_to_an_alias(node,
     assert len(contents(node, tenant.ann)["INBOX"]) == 1
 
 
-@pytest.mark.parametrize("source", ["backup", "image"])
-def test_a_proven_domain_takes_its_names_from_claims(node, tenant, backup, tmp_path, source):
+def test_mail_from_after_a_move_does_not_return_to_the_former_customer(node, tenant, backup):
+    ann, other = tenant.ann["address"], Tenant(node)
+    moved = f"moved@{other.name}"
+    append(node, tenant.ann, "INBOX", message("before the move"))
+    backup("create")
+    run(node, f"account move {ann} {moved}", f"alias delete {ann}")
+    append(node, tenant.ann, "INBOX", message("after the move"))
+    backup("create")
+    purge(node, "account", moved)
+    assert backup("restore", "--account", ann, "--into", tenant.bob["address"])["messages"] == 1
+    assert backup("restore", "--account", moved, "--into", other.bob["address"])["messages"] == 2
+
+
+def test_a_reused_address_means_its_last_holder(node, tenant, backup):
+    ann = tenant.ann["address"]
+    append(node, tenant.ann, "INBOX", message("for the first holder"))
+    run(node, f"account delete {ann} --confirm {ann}")
+    last = tenant.create("ann")
+    for subject in "one", "two":
+        append(node, last, "INBOX", message(subject))
+    backup("create")
+    purge(node, "account", ann)
+    backup("create")
+    assert backup("restore", "--account", ann, "--into", tenant.bob["address"])["messages"] == 2
+    backup("restore", "--account", ann)
+    assert logs_in(node, last)
+
+
+def test_an_erased_account_does_not_return_from_a_backup_of_its_deleted_state(node, tenant, backup):
+    ann = tenant.ann["address"]
+    run(node, f"account delete {ann} --confirm {ann}")
+    later = backup("create")["backup"]
+    run(node, f"erase account {ann} --confirm {ann}")
+    for options in (), ("--backup", later), ("--into", tenant.bob["address"]):
+        assert "was erased" in backup("restore", "--account", ann, *options, code="invalid-argument")["error"]
+
+
+def test_a_proven_domain_takes_its_names_from_claims_but_an_image_does_not(node, tenant, backup, tmp_path):
     name, squatter = tenant.name, Tenant(node)
     names = [name, f"also-{name}"]
     run(node, f"domain alias add {name} {names[1]}")
@@ -221,21 +257,19 @@ def test_a_proven_domain_takes_its_names_from_claims(node, tenant, backup, tmp_p
     claims = [console(node, "GET", f"/domains/{one}")["domain"]["id"] for one in names]
     backup("create")
 
-    def restore(*options, code=None):
-        if source == "backup":
-            return backup("restore", "--domain", name, *options)
-        return outcome(node.command("backup", "import", tmp_path / "image", "--no-encryption", "--json", *options, check=False), code)
+    def refusal_of_import(*options):
+        done = node.command("backup", "import", tmp_path / "image", "--no-encryption", "--json", *options, check=False)
+        return outcome(done, "invalid-argument")["error"]
 
     def holders():
         return [console(node, "GET", f"/domains/{one}")["domain"]["id"] for one in names]
 
-    options = []
-    if source == "image":
-        assert "use --customer" in restore(code="invalid-argument")["error"]
-        run(node, f"customer create owner-{name} --plan large")
-        options = ["--customer", f"owner-{name}"]
-    assert reasons(restore(*options, "--dry-run")["left_out"]).count("from the claim") == 2 and holders() == claims
-    restore(*options)
+    assert "use --customer" in refusal_of_import()
+    run(node, f"customer create owner-{name} --plan large")
+    assert "only a claim" in refusal_of_import("--customer", f"owner-{name}")
+    notes = backup("restore", "--domain", name, "--dry-run")["left_out"]
+    assert reasons(notes).count("from the claim") == 2 and holders() == claims
+    backup("restore", "--domain", name)
     assert len(set(holders()) - set(claims)) == 1 and reply_to(node, f"ann@{names[1]}") == 250
     assert len(contents(node, tenant.ann | {"username": tenant.ann["address"]})["INBOX"]) == 1
     assert console(node, "GET", f"/domains/{name}.claim-{claims[0]}.invalid")["domain"]["id"] == claims[0]
@@ -249,6 +283,28 @@ def test_a_claim_is_restored_as_a_claim_and_displaces_no_other(node, tenant, bac
     purge(node, "domain", name)
     assert call(node, rival.admin, "POST", "/domains", {"name": name, "customer": rival.name})[0] == 201
     assert "another customer" in backup("restore", "--domain", name, code="invalid-argument")["error"]
+
+
+def test_a_waiver_that_has_ended_displaces_no_claim(node, tenant, backup):
+    name = f"waived-{tenant.name}"
+    made = json.loads(run(node, "reseller create trusted --plans large --any-domain yes --json")[0])
+    reseller = {"username": "trusted", "password": made["password"]}
+    assert call(node, reseller, "POST", "/domains", {"name": name, "plan": "large", "state": "preparing"})[0] == 201
+    backup("create")
+    purge(node, "domain", name)
+    run(node, "reseller change trusted --any-domain no")
+    assert call(node, tenant.admin, "POST", "/domains", {"name": name, "customer": tenant.name})[0] == 201
+    assert "another customer" in backup("restore", "--domain", name, code="invalid-argument")["error"]
+
+
+def test_a_reseller_does_not_get_a_purged_customer_by_taking_its_name(node, tenant, backup):
+    made = json.loads(run(node, "reseller create stranger --plans large --json")[0])
+    reseller = {"username": "stranger", "password": made["password"]}
+    backup("create")
+    purge(node, "domain", tenant.name)
+    assert call(node, reseller, "POST", "/customers", {"name": tenant.name, "plan": "large"})[0] == 201
+    assert "another customer has its name" in reasons(backup("restore", "--domain", tenant.name)["left_out"])
+    assert logs_in(node, tenant.ann) and call(node, reseller, "GET", home(tenant.ann))[0] in (403, 404)
 
 
 def test_a_customer_returns_to_its_last_reseller(node, tenant, backup, tmp_path):

@@ -7,7 +7,7 @@ use estafette_directory::{
     Account, Actor, At, Change, ClaimChange, Command, Directory, HostedDomain, HostingChange, InstallStep,
     Origin, Owner, RestoreRequest, TransactionRows,
 };
-use estafette_types::{AccountId, Address, Domain, DomainId};
+use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId};
 use std::cmp::Reverse;
 use std::fmt;
 
@@ -39,30 +39,46 @@ impl Subject<'_> {
 
     /// The changes that undo the latest deletion of the subject, or those of a customer's domains. They
     /// include the domains above the subject, whether or not these are deleted.
-    fn undo(self, directory: &Directory) -> Vec<HostingChange> {
+    fn undo(self, directory: &Directory) -> Option<Undo> {
         let mut domains = Vec::from_iter(directory.deleted_domains());
         domains.sort_by_key(|deleted| Reverse(deleted.note.time_ms));
-        let mut domains = domains.into_iter().map(|deleted| &deleted.domain);
         match self {
             Subject::Account(name) => {
                 let named =
                     directory.deleted_accounts().filter(|one| is_named(directory, &one.account, name));
-                let Some(deleted) = named.max_by_key(|one| one.note.time_ms) else { return Vec::new() };
+                let deleted = named.max_by_key(|one| one.note.time_ms)?;
                 let home = deleted.account.domain.and_then(|id| kept_domain(directory, id));
                 let mut changes = home.map(undo_domain).unwrap_or_default();
                 changes.push(HostingChange::RestoreAccount(deleted.account.id));
-                changes
+                Some(Undo { changes, deleted_ms: Some(deleted.note.time_ms) })
             }
             Subject::Domain(name) => {
-                let found = Domain::parse(name).ok().and_then(|name| domains.find(|one| one.name == name));
-                found.map(undo_domain).unwrap_or_default()
+                let name = Domain::parse(name).ok()?;
+                let deleted = domains.into_iter().find(|one| one.domain.name == name)?;
+                Some(Undo { changes: undo_domain(&deleted.domain), deleted_ms: Some(deleted.note.time_ms) })
             }
             Subject::Customer(name) => {
-                let customer = directory.customer_named(name).map(|customer| customer.id);
-                domains.filter(|one| Some(one.customer) == customer).flat_map(undo_domain).collect()
+                let customer = directory.customer_named(name)?.id;
+                let own = domains.into_iter().filter(|one| one.domain.customer == customer);
+                let changes = own.flat_map(|one| undo_domain(&one.domain)).collect();
+                Some(Undo { changes, deleted_ms: None })
             }
         }
     }
+}
+
+/// The changes that undo a deletion.
+struct Undo {
+    changes: Vec<HostingChange>,
+    /// The time at which the subject gave up its name. A customer keeps its name until its purge.
+    deleted_ms: Option<u64>,
+}
+
+/// The customer of an account that exists or is deleted.
+pub(super) fn customer_of(directory: &Directory, id: AccountId) -> Option<CustomerId> {
+    let deleted = || directory.deleted_account(id)?.account.domain;
+    let home = directory.peek_account(id).map_or_else(deleted, |account| account.domain)?;
+    Some(kept_domain(directory, home)?.customer)
 }
 
 /// Looks up a domain that exists or is deleted.
@@ -109,18 +125,30 @@ impl Restorer<'_> {
     /// undone in this copy, because the backup has the subject's last state.
     pub(super) fn directory_with(&self, subject: Subject<'_>) -> Result<Directory, Error> {
         let mut old = self.stage_directory()?;
-        if self.contains(&old, subject)? {
-            return Ok(old);
+        self.undo_deletion(&mut old, subject)?;
+        Ok(old)
+    }
+
+    /// Tries to undo the deletion of `subject` in a staged directory. Returns the time at which the subject
+    /// gave up its name, if it has done so.
+    pub(super) fn undo_deletion(
+        &self,
+        old: &mut Directory,
+        subject: Subject<'_>,
+    ) -> Result<Option<u64>, Error> {
+        if self.contains(old, subject)? {
+            return Ok(None);
         }
+        let Some(undo) = subject.undo(old) else { return Ok(None) };
         let at = At { time_ms: self.manifest.time_ms, ..At::default() };
         let mut discarded = self.run.cache.store.transaction();
-        for change in subject.undo(&old) {
+        for change in undo.changes {
             let command =
                 Command { actor: Actor::System, origin: Origin::Internal, change: Change::Hosting(change) };
             // After a refusal, for example because an address was taken, the backup lacks the subject.
             let _ = old.apply(&at, &command, &mut TransactionRows(&mut discarded))?;
         }
-        Ok(old)
+        Ok(undo.deleted_ms)
     }
 
     /// Whether the directory of a backup has `subject`. A customer counts only with a domain, because its
@@ -222,14 +250,17 @@ impl Restorer<'_> {
         }
     }
 
-    fn propose(&self, displaced: Vec<Domain>, steps: Vec<InstallStep>) -> Result<(), Error> {
-        for name in displaced {
-            let change = Change::Claim(ClaimChange::Displace(name));
-            self.live.wait(self.live.mail.peers().system_change(change))??;
-        }
+    fn propose(&self, mut displaced: Vec<Domain>, steps: Vec<InstallStep>) -> Result<(), Error> {
         let run = u64::from_be_bytes(crate::run::random()?);
         for step in steps {
             self.run.repository.tick()?;
+            // A displacement is not undone if the restore fails, so it waits until a name is needed.
+            if matches!(step, InstallStep::Domain { .. }) {
+                for name in std::mem::take(&mut displaced) {
+                    let change = Change::Claim(ClaimChange::Displace(name));
+                    self.live.wait(self.live.mail.peers().system_change(change))??;
+                }
+            }
             self.change(HostingChange::Install { run, step })?;
         }
         Ok(())

@@ -16,15 +16,17 @@ mod matching;
 mod stage;
 
 use crate::format::{Manifest, Part};
+use crate::repository::Found;
 use crate::run::{Run, require_format};
 use crate::source::Live;
 use crate::{Error, Requester};
-use directory::Subject;
+use directory::{Subject, customer_of};
 use estafette_api_types as wire;
 use estafette_directory::{Account, Directory, HostingChange, Owner, RestoreRequest};
 use estafette_mailbox::{MailboxName, read};
-use estafette_types::{AccountId, Uid};
+use estafette_types::{AccountId, CustomerId, Uid};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 
 /// The number of messages in a page.
 const PAGE_MESSAGES: usize = 100;
@@ -44,9 +46,20 @@ struct Restorer<'a> {
     manifest: Manifest,
     /// Whether the job only counts and reports.
     dry_run: bool,
-    /// The newer backups that were passed over, newest first, with only the parts of absent accounts.
-    later: Vec<Restorer<'a>>,
+    /// The newest data of the accounts that the server lacks, if the backup was found by a search.
+    latest: LatestParts,
 }
+
+/// The newest data of an account from the time in which it belonged to one customer.
+#[derive(Clone)]
+struct Latest {
+    customer: Option<CustomerId>,
+    manifest: Arc<Manifest>,
+    part: Part,
+}
+
+/// The keys are the IDs and creation times of accounts.
+type LatestParts = BTreeMap<(u64, u64), Latest>;
 
 fn folder_name(text: Option<&String>) -> Result<Option<MailboxName>, Error> {
     let parse = |text: &String| {
@@ -161,7 +174,15 @@ impl<'a> Restorer<'a> {
     ) -> Result<Restorer<'a>, Error> {
         require_format(&manifest)?;
         let dry_run = run.progress.lock().dry_run;
-        Ok(Restorer { parts: run.parts(&manifest)?, run, live, by, manifest, dry_run, later: Vec::new() })
+        Ok(Restorer {
+            parts: run.parts(&manifest)?,
+            run,
+            live,
+            by,
+            manifest,
+            dry_run,
+            latest: LatestParts::new(),
+        })
     }
 
     /// Like [`Restorer::new`], but the default for a subject that the server lacks is the newest backup
@@ -185,22 +206,9 @@ impl<'a> Restorer<'a> {
         let all = run.repository.backups()?;
         run.cache.sync(&run.repository)?;
         let run: &'a Run = run;
-        let is_absent = |(id, created_ms): (u64, u64)| {
-            let account = live.mail.directory().read().peek_account(AccountId(id));
-            account.is_none_or(|account| account.created_ms != created_ms)
-        };
-        let mut searched = BTreeSet::new();
-        let mut later = Vec::new();
-        for found in all {
-            let mut restorer = Restorer::of(run, live, by, found.manifest?)?;
-            let is_other_directory = searched.insert(restorer.parts.first().map(|part| part.root));
-            if is_other_directory && restorer.contains(&restorer.directory_with(subject)?, subject)? {
-                run.progress.lock().backup = Some(restorer.manifest.id.clone());
-                return Ok(Restorer { later, ..restorer });
-            }
-            restorer.parts.retain(|part| part.account.is_some_and(is_absent));
-            restorer.parts.shrink_to_fit();
-            later.push(restorer);
+        if let Some(restorer) = Restorer::search(run, live, by, all, subject)? {
+            run.progress.lock().backup = Some(restorer.manifest.id.clone());
+            return Ok(restorer);
         }
         // The claim itself may be meant, or a customer that had no domain.
         if is_claim || matches!(subject, Subject::Customer(_)) {
@@ -211,14 +219,72 @@ impl<'a> Restorer<'a> {
         Err(Error::NotFound(format!("the repository has no backup with the {subject}")))
     }
 
-    /// A later backup with other data of an account. The account was deleted by then, and that could not
-    /// be undone in the directory of that backup.
-    fn later_with(&self, part: &Part) -> Option<(&Restorer<'a>, &Part)> {
-        let newest = self.later.iter().find_map(|later| {
-            let found = later.parts.iter().find(|other| other.account == part.account)?;
-            Some((later, found))
-        });
-        newest.filter(|(_, found)| found.root != part.root)
+    /// Finds the newest backup with the last holder of the subject's name. `all` is sorted newest first.
+    fn search(
+        run: &'a Run,
+        live: &'a Live,
+        by: &'a Requester,
+        all: Vec<Found>,
+        subject: Subject<'_>,
+    ) -> Result<Option<Restorer<'a>>, Error> {
+        let mut searched = BTreeSet::new();
+        let mut latest = LatestParts::new();
+        let mut best = None;
+        // The name of a deleted owner may have had another holder since, which only older backups have.
+        let mut best_deleted_ms: Option<u64> = None;
+        for found in all {
+            if best_deleted_ms.is_some_and(|time_ms| found.summary.time_ms <= time_ms) {
+                break;
+            }
+            let restorer = Restorer::of(run, live, by, found.manifest?)?;
+            if !searched.insert(restorer.parts.first().map(|part| part.root)) {
+                continue;
+            }
+            let mut old = restorer.stage_directory()?;
+            restorer.note_latest(&old, &mut latest);
+            let deleted_ms = restorer.undo_deletion(&mut old, subject)?;
+            if !restorer.contains(&old, subject)? {
+                continue;
+            }
+            if deleted_ms.is_none() {
+                return Ok(Some(Restorer { latest, ..restorer }));
+            }
+            if deleted_ms > best_deleted_ms {
+                best_deleted_ms = deleted_ms;
+                best = Some(Restorer { latest: latest.clone(), ..restorer });
+            }
+        }
+        Ok(best)
+    }
+
+    /// Adds the accounts that the server lacks to those of newer backups. The mail that an account got
+    /// after a move to another customer must not return to the former one, so this backup replaces it.
+    fn note_latest(&self, old: &Directory, latest: &mut LatestParts) {
+        let manifest = Arc::new(self.manifest.clone());
+        for part in &self.parts {
+            let Some(key @ (id, created_ms)) = part.account else { continue };
+            let account = self.live.mail.directory().read().peek_account(AccountId(id));
+            if account.is_some_and(|account| account.created_ms == created_ms) {
+                continue;
+            }
+            let customer = customer_of(old, AccountId(id));
+            if latest.get(&key).is_none_or(|newer| newer.customer != customer) {
+                latest.insert(key, Latest { customer, manifest: Arc::clone(&manifest), part: part.clone() });
+            }
+        }
+    }
+
+    /// Restores the mail of an account from this backup, or from a later one that has other data of it. The
+    /// account was deleted by then, and that could not be undone in the directory of that backup.
+    fn latest_mail(&self, own: &Part, live: AccountId, selection: &mail::Selection) -> Result<(), Error> {
+        let latest = own.account.and_then(|key| self.latest.get(&key));
+        let Some(later) = latest.filter(|later| later.part.root != own.root) else {
+            return self.mail(own, live, selection);
+        };
+        self.run.left_out(&own.name, format!("its mail comes from the later backup {}", later.manifest.id));
+        let manifest = Manifest::clone(&later.manifest);
+        let source = Restorer { manifest, parts: Vec::new(), latest: LatestParts::new(), ..*self };
+        source.mail(&later.part, live, selection)
     }
 
     fn part(&self, account: AccountId) -> Option<&Part> {
@@ -288,13 +354,8 @@ impl<'a> Restorer<'a> {
                 "the account awaits its data; an operator must restore it whole first".into(),
             ));
         }
-        if let Some(own) = self.part(old) {
-            let (source, part) = self.later_with(own).unwrap_or((self, own));
-            if source.manifest.id != self.manifest.id {
-                let note = format!("its mail comes from the later backup {}", source.manifest.id);
-                self.run.left_out(&own.name, note);
-            }
-            match source.mail(part, live, selection) {
+        if let Some(part) = self.part(old) {
+            match self.latest_mail(part, live, selection) {
                 Err(error @ (Error::Problems(_) | Error::Mail(estafette_mailstore::Error::Refused(_)))) => {
                     self.run.problem(&part.name, error);
                     return Ok(());

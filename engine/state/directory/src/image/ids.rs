@@ -207,7 +207,8 @@ impl IdMap for Ids<'_> {
             .or_else(|| self.note_missing(Some(self.old.label_of(Owner::Account(id)))))
     }
 
-    /// A customer that has only taken the same name from its domain or from an image may be a stranger.
+    /// A customer that has only taken the same name from its domain, from an image or from another
+    /// reseller may be a stranger.
     fn customer(&self, id: CustomerId) -> Option<CustomerId> {
         let old = self.old.customer(id)?;
         let now = self.now.read();
@@ -217,7 +218,11 @@ impl IdMap for Ids<'_> {
             return returning.or(self.request.customer).filter(|_| is_subject);
         }
         let is_imported = |id| now.provenances.get(&Owner::Customer(id)).is_some_and(|one| one.is_import);
-        let named = now.customer_named(&old.name).filter(|live| !live.automatic && !is_imported(live.id));
+        let reseller = now.tombstone_for(self.old, Owner::Customer(id)).and_then(|_| now.last_reseller(id));
+        let has_other_reseller = |id| now.reseller_of(id).is_some_and(|one| Some(one) != reseller);
+        let named = now
+            .customer_named(&old.name)
+            .filter(|live| !live.automatic && !is_imported(live.id) && !has_other_reseller(live.id));
         let owner_of = |domain| now.customer_of_domain(self.same_domain(domain)?);
         returning
             .or_else(|| self.claimed_customer(id))

@@ -155,11 +155,13 @@ impl Planner<'_> {
     }
 
     /// Whether `domain` returns with its proof, and only the claim of another customer holds its `name`.
+    /// An image displaces nothing, because its author can put any name into it.
     pub(super) fn displaces_claim(&self, domain: &HostedDomain, name: &Domain) -> bool {
-        // If an import names no customer, the claim may have been entered for the owner of the image.
-        let is_owner_known = !self.request.is_import || self.request.customer.is_some();
         let customer = self.ids.customer(domain.customer);
-        is_owner_known && !self.old.is_unproven(domain) && self.now.read().has_rival_claim(name, customer)
+        let now = self.now.read();
+        // The waiver of a reseller may have ended since the backup.
+        let is_proven = !self.old.is_unproven(domain) && !now.is_unproven(domain);
+        !self.request.is_import && is_proven && now.has_rival_claim(name, customer)
     }
 
     /// The live domain that is `domain` or stands for it; `None` if its name is free, or will be.
@@ -178,8 +180,13 @@ impl Planner<'_> {
             return Ok(None);
         }
         if self.ids.customer(domain.customer) != Some(live.customer) {
-            let advice = "if it is the same owner, restore each account with --account and --into";
-            let advice = if self.request.is_import { NAME_CUSTOMER } else { advice };
+            let advice = if !self.request.is_import {
+                "if it is the same owner, restore each account with --account and --into"
+            } else if self.request.customer.is_some() && now.is_claim(live) {
+                "it is only a claim, which you can rename or delete first"
+            } else {
+                NAME_CUSTOMER
+            };
             return Err(RestoreError(format!("{} now belongs to another customer; {advice}", domain.name)));
         }
         self.ids.substitutes.insert(domain.id, live.id);
