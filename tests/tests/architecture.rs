@@ -135,12 +135,12 @@ const EDGES: &[(&str, &str)] = &[
     (
         "dav-server",
         "dav delivery directory egress http-proxy import-export mailbox mailstore message metrics mime \
-        model node reactor record smtp-server storage types",
+        model node record smtp-server storage types",
     ),
     (
         "jmap-server",
         "auth delivery directory egress fold http-proxy jmap mailbox mailstore message message-log metrics \
-        mime model node raft reactor record smtp-server storage types",
+        mime model node raft record smtp-server storage types",
     ),
     // engine/admin
     ("erasure", "auth backup cold-tier directory dmarc-tlsrpt mailstore node raft spam-filter types"),
