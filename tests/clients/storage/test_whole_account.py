@@ -68,8 +68,8 @@ RESTORE = DELETION | MARGINS | {"directory/Authors": ANY}
 # The next login derives the verifiers again, and the old cluster sends the waiting notices.
 IMPORT = RESTORE | {"directory/Account": ["shard"], "directory/Scram": ANY, "directory/Announcements": ANY}
 RENAME = {"directory/Domain": ["name", "former_names"], "directory/DomainAlias": GROWS, "directory/Dkim": GROWS}
-# A moved account has one address, so the restriction on its other one ends.
-MOVE = {"directory/Account": ["domain", "addresses"], "directory/Acl": ["domain"], "directory/Restrictions": ANY}
+# A moved account has one address, so the restriction on its other one ends. It also inherits other retention rules.
+MOVE = {"directory/Account": ["domain", "addresses", "retention_since_ms"], "directory/Acl": ["domain"], "directory/Restrictions": ANY}
 
 
 def archive(server, name):
