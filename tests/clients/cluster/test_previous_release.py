@@ -163,19 +163,15 @@ def assert_previous_release_is_refused(cluster):
     equal(cluster)
 
 
-def restore_everything(upgrade, repository, backup, config, cold_tier=None):
-    """One node takes all mail from the backup. With the bucket `cold_tier`, three nodes keep using its packs."""
+def restore_everything(upgrade, repository, backup, config, count):
     site = upgrade.site
-    count = 3 if cold_tier else 1
-    config += cold_tier.settings() if cold_tier else ""
     server = site.internet.server(config, count=count, start=False, demo=False, shards=1, **LISTENERS)
-    options = ["--nodes", count] if cold_tier else []
+    options = ["--nodes", count] if count > 1 else []
     repository.offline("restore", "--all", "--backup", backup, *options, data=server.nodes[0].data)
     server.start()
-    if cold_tier:
+    if count > 1:
         cli(server, "backup", "progress", "--wait")
-        server.stop()
-        assert_cold(server.start(), site, cold_tier)
+    assert read(server, site.cat) == site.cold_mail
     assert_same(upgrade.before, whole_view(server, site), f"after the restore of {backup} to {count} nodes", RESTORE)
     site.webhook.secret = cli(server, "webhook", "rotate", site.webhook.id, "--now")["secret"]
     site.use_secrets(server.nodes[0])
@@ -207,9 +203,12 @@ def test_every_kind_of_data_survives_the_upgrade_and_the_restores(internet, buck
         new_backup = cli(cluster, "backup", "create")["backup"]
         cluster.stop()
 
-        restore_everything(upgrade, repository, old_backup, config)
-        restore_everything(upgrade, repository, old_backup, config, bucket)
-        restore_everything(upgrade, repository, new_backup, config)
+        # The previous release names no packs in its backups, so the cold mail comes from the repository.
+        restore_everything(upgrade, repository, old_backup, config, 1)
+        restore_everything(upgrade, repository, old_backup, config, 3)
+        with bucket.counting() as requests:
+            restore_everything(upgrade, repository, new_backup, config + bucket.settings(), 3)
+        assert only("get", requests) and not only("put", requests), "the cluster must use the packs of the previous release"
 
         cluster.start()
         purge(cluster, site.cat)
