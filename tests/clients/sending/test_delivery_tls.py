@@ -279,7 +279,7 @@ def test_requiretls_is_passed_on_or_bounces(internet, node, stranger):
 
 
 def test_a_journal_report_inherits_requiretls(internet, stranger):
-    node = internet.server(count=1)
+    node = internet.server(count=1, ports={})
     with internet.batch():
         internet.mail_domain("partner.test", extensions=["REQUIRETLS"])
         unverified = internet.mail_domain("unverified-vault.test", certificate=stranger.issue("other.test"))
