@@ -34,6 +34,8 @@ pytestmark = [pytest.mark.tier("long", "cluster", "slow"), needs("git", "pebble"
 
 # The tables that have rows only during an operation, and one that is written at the full hour.
 MAY_BE_EMPTY = {"directory/AwaitsData", "directory/ShardMove", "mailbox/Purging", "queue/Lease", "message-log/Storage"}
+# The counts for DMARC reports stay in memory for up to a minute.
+REPORT_FLUSH_SECONDS = 65
 LISTENERS = {"names": [], "ports": {"smtp": 25, "https": 443}}
 # A restore lets the counters of the mailboxes skip a margin.
 MARGINS = r": counters|HIGHESTMODSEQ|^cat .* state:| (uid_next|highest_modseq):"
@@ -114,6 +116,7 @@ class Upgrade:
         old = previous_site.FORMAT
         with Senders(self.cluster.nodes, self.busy.ann) as senders:
             senders.pause_seconds = 0.2
+            time.sleep(REPORT_FLUSH_SECONDS)
             cli(first, "store", "compact")
             self.stop(first)
             assert_filled(first)
