@@ -22,7 +22,9 @@ NOT_COMPARED = re.compile(r"^/(status|health|metrics|openapi|cluster|search-inde
 GROWING = re.compile(r"^/(audit|traces|queue|senders|sending|statistics)\b|^/(accounts|domains|webhooks)$"
                      r"|/(sign-ins|history|passkeys|sending|filter)$")
 # The members that follow the time, and those that the running processes keep in memory.
-VOLATILE = re.compile(r" (last_sign_in_ms|last_sync|next_ms|more|next)$|/mail-history since_ms$| checks description$")
+# The first sign-in becomes earlier when another node writes its own records.
+VOLATILE = re.compile(r" (last_sign_in_ms|last_sync|next_ms|more|next)$|/mail-history since_ms$| checks description$"
+                      r"|/sign-ins items first_ms$")
 
 
 def api_view(server, site):
