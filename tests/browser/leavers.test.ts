@@ -1,12 +1,21 @@
 // Paused forwards, what a former delegate has set, and declining a share.
 
 import { expect, test } from 'vitest';
-import { axe, screenshot, useSite, type Page } from './harness';
+import { axe, screenshot, useSite, type Login, type Page } from './harness';
 
-const site = useSite({ accounts: 5 });
+const site = useSite({ accounts: 7 });
 
 const press = (page: Page, name: string) =>
   page.getByRole('button', { name, exact: true }).last().click();
+
+/** Changes a resource of the API in a session of this account. */
+async function putAs(login: Login, path: string, body: object) {
+  const page = await site.signIn(login);
+  const headers = { 'content-type': 'application/json', 'x-requested-with': 'estafette' };
+  const request = { url: `/api/v1${path}`, method: 'PUT', headers, body: JSON.stringify(body) };
+  const status = await page.evaluate(async (one) => (await fetch(one.url, one)).status, request);
+  expect(status).toBe(200);
+}
 
 test('an owner sees paused forwards, and an administrator confirms one', async () => {
   const ann = site.accounts[0];
@@ -38,16 +47,8 @@ test('an administrator revokes what a former delegate has set', async () => {
   const [, bob, helper] = site.accounts;
   const delegates = `/domains/${site.domain}/delegates`;
   await site.api('PUT', `${delegates}/${helper.username}`, { rights: ['accounts'] });
-  const own = await site.signIn(helper);
-  const status = await own.evaluate(async (account) => {
-    const response = await fetch(`/api/v1/accounts/${account}/forward`, {
-      method: 'PUT',
-      headers: { 'content-type': 'application/json', 'x-requested-with': 'estafette' },
-      body: JSON.stringify({ to: ['spy@elsewhere.test'], keep_copy: true }),
-    });
-    return response.status;
-  }, bob.username);
-  expect(status).toBe(200);
+  const forward = { to: ['spy@elsewhere.test'], keep_copy: true };
+  await putAs(helper, `/accounts/${bob.username}/forward`, forward);
   await site.api('DELETE', `${delegates}/${helper.username}`);
 
   const page = await site.signIn('administrator', delegates);
@@ -59,6 +60,27 @@ test('an administrator revokes what a former delegate has set', async () => {
   await page.getByRole('alertdialog').getByRole('button', { name: 'Revoke' }).click();
   await page.getByText('Settings revoked: 1.').waitFor();
   expect(await site.api('GET', `/accounts/${bob.username}`)).toMatchObject({ forward_to: [] });
+});
+
+test('revoking the archive of a former delegate ends the journal', async () => {
+  const [archivist, vault] = site.accounts.slice(5);
+  const delegates = `/domains/${site.domain}/delegates`;
+  const journal = `/domains/${site.domain}/journal`;
+  await site.api('PUT', `${delegates}/${archivist.username}`, { rights: ['journal'] });
+  await putAs(archivist, journal, { archive: vault.address });
+  await site.api('DELETE', `${delegates}/${archivist.username}`);
+
+  const page = await site.signIn('administrator', delegates);
+  const row = page.getByRole('row', { name: 'Archive of the journal' });
+  await row.getByRole('checkbox').check({ force: true });
+  await screenshot(page, 'leavers-journal');
+  await press(page, 'Revoke');
+  const question = page.getByRole('alertdialog');
+  await question.getByText('A journal whose archive is revoked ends.').waitFor();
+  await screenshot(page, 'leavers-journal-revoke');
+  await question.getByRole('button', { name: 'Revoke' }).click();
+  await page.getByText('Settings revoked: 1.').waitFor();
+  expect(await site.api('GET', journal)).toMatchObject({ archive: null });
 });
 
 test('a recipient declines a share, and takes that back', async () => {

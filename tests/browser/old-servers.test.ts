@@ -25,6 +25,10 @@ beforeAll(async () => {
     await old[0].api('POST', '/accounts', { address, password: PASSWORD });
     await site.api('POST', '/accounts', { address, password: null });
   }
+  // A move does not copy sharing rights.
+  const mailboxes = `/accounts/${BOB}/mailboxes`;
+  await old[0].api('POST', mailboxes, { name: 'Offers' });
+  await old[0].api('PUT', `${mailboxes}/acl/${EVE}`, { mailbox: 'Offers', rights: 'lr' });
 });
 afterAll(async () => {
   await old[0].kill();
@@ -144,6 +148,7 @@ test('a move starts against the check only if the operator insists', async () =>
 
   await button(page, 'Show').click();
   await page.getByRole('row', { name: /eve@two\.test.*No password.*master user/ }).waitFor();
+  await page.getByRole('row', { name: /bob@two\.test.*rights left out.*Offers/ }).waitFor();
   await inspect(page, 'attention');
   await inspectOnPhone(page, 'attention');
 });

@@ -169,15 +169,17 @@ def assert_previous_release_is_refused(cluster):
 def restore_everything(upgrade, repository, backup, config, count):
     site = upgrade.site
     server = site.internet.server(config, count=count, start=False, demo=False, shards=1, **LISTENERS)
+    first = server.nodes[0]
     options = ["--nodes", count] if count > 1 else []
-    repository.offline("restore", "--all", "--backup", backup, *options, data=server.nodes[0].data)
+    # The settings file leads the restore to the bucket.
+    repository.offline("restore", "--all", "--backup", backup, "--config", first.config_file, *options, data=first.data)
     server.start()
     if count > 1:
         cli(server, "backup", "progress", "--wait")
     assert read(server, site.cat) == site.cold_mail
     assert_same(upgrade.before, whole_view(server, site), f"after the restore of {backup} to {count} nodes", RESTORE)
     site.webhook.secret = cli(server, "webhook", "rotate", site.webhook.id, "--now")["secret"]
-    site.use_secrets(server.nodes[0])
+    site.use_secrets(first)
     server.stop()
     for node in server.nodes:
         cli(node, "check")
