@@ -7,6 +7,7 @@ import http.server
 import ipaddress
 import itertools
 import ssl
+import subprocess
 import threading
 import types
 
@@ -76,6 +77,26 @@ class Authority:
     def client(self):
         """Returns a TLS context for a client that trusts only this CA."""
         return ssl.create_default_context(cafile=self.path)
+
+
+def openssl_certificate(folder, key, *extensions):
+    """Returns a TLS context and a TLSA record for a self-signed certificate. Without extensions,
+    it is of X.509 version 1.
+    """
+    def openssl(*arguments):
+        return subprocess.run(["openssl", *arguments], cwd=folder, check=True, capture_output=True).stdout
+
+    # Since release 3.2, OpenSSL uses version 1 only on request. An empty configuration adds no extensions.
+    release = tuple(map(int, openssl("version").split()[1].split(b".")[:2]))
+    kind = "-x509v1" if release >= (3, 2) and not extensions else "-x509"
+    added = [word for extension in extensions for word in ("-addext", extension)]
+    openssl("req", kind, "-config", "/dev/null", "-newkey", *key.split(), "-nodes", "-keyout", "key",
+            "-subj", "/CN=old", *added, "-out", "chain")
+    assert (b"Version: 1 " in openssl("x509", "-in", "chain", "-text")) == (not extensions)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.set_ciphers("DEFAULT:@SECLEVEL=0")
+    context.load_cert_chain(folder / "chain", folder / "key")
+    return context, "3 1 0 " + openssl("pkey", "-in", "key", "-pubout", "-outform", "der").hex()
 
 
 class Session(aiosmtpd.smtp.SMTP):

@@ -7,7 +7,6 @@ import gzip
 import json
 import socket
 import ssl
-import subprocess
 import types
 
 import pytest
@@ -16,7 +15,7 @@ import mail
 from conftest import needs
 from delivering import arrival, bounce, deferral, send, transcript
 from internet import txt
-from internet_hosts import Authority
+from internet_hosts import Authority, openssl_certificate
 
 pytestmark = pytest.mark.tier("full", "any_driver")
 
@@ -33,22 +32,6 @@ def node(internet):
 def stranger(internet):
     """A CA that nobody trusts."""
     return Authority(internet.folder / "stranger")
-
-
-def openssl_certificate(folder, key, *extensions):
-    """Returns a TLS context and a TLSA record for a self-signed certificate. Without extensions,
-    it is of X.509 version 1.
-    """
-    def openssl(*arguments):
-        return subprocess.run(["openssl", *arguments], cwd=folder, check=True, capture_output=True).stdout
-
-    (folder / "extensions").write_text("\n".join(extensions))
-    openssl("req", "-new", "-newkey", *key.split(), "-nodes", "-keyout", "key", "-subj", "/CN=old", "-out", "request")
-    openssl("x509", "-req", "-in", "request", "-signkey", "key", "-out", "chain", *["-extfile", "extensions"] * bool(extensions))
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.set_ciphers("DEFAULT:@SECLEVEL=0")
-    context.load_cert_chain(folder / "chain", folder / "key")
-    return context, "3 1 0 " + openssl("pkey", "-in", "key", "-pubout", "-outform", "der").hex()
 
 
 # --- DANE ---

@@ -7,13 +7,12 @@ import email.policy
 import queue
 import socketserver
 import ssl
-import subprocess
 import threading
 
 import pytest
 
 import mail
-from internet_hosts import Authority
+from internet_hosts import Authority, openssl_certificate
 from nodes import Server
 from test_filter import await_directory
 from test_user_rules import rules, subjects
@@ -138,14 +137,7 @@ def test_comments_in_addresses_are_encoded(node, relay):
 @pytest.mark.needs("openssl")
 @pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
 def test_opportunistic_tls_accepts_a_version_1_certificate(node, relay, tmp_path, version):
-    def openssl(*arguments):
-        return subprocess.run(["openssl", *arguments], cwd=tmp_path, check=True, capture_output=True, text=True).stdout
-
-    openssl("req", "-new", "-newkey", "rsa:2048", "-nodes", "-keyout", "key", "-subj", "/CN=relay", "-out", "request")
-    openssl("x509", "-req", "-in", "request", "-signkey", "key", "-out", "certificate")
-    assert "Version: 1 " in openssl("x509", "-in", "certificate", "-text")
-    relay.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    relay.tls.load_cert_chain(tmp_path / "certificate", tmp_path / "key")
+    relay.tls, _ = openssl_certificate(tmp_path, "rsa:2048")
     relay.tls.maximum_version = version
     assert relayed(node, relay, b"Subject: secret\r\n\r\ntext\r\n")["tls"] == version.name.replace("_", ".")
 
