@@ -1,10 +1,11 @@
 // Runs the server for a test, as one node or as a cluster, with the demo domain.
 
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { request } from 'node:http';
-import { createServer, type AddressInfo } from 'node:net';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,6 +19,9 @@ export const PAGES =
 const LISTENERS =
   'smtp submission submissions lmtp imap imaps pop3 pop3s managesieve http https'.split(' ');
 const WAIT_MS = 60_000;
+/** Below the range from which the kernel assigns ephemeral ports. */
+const FIXED_PORTS = [21_000, 31_000] as const;
+const PORT_ATTEMPTS_MAX = 100;
 
 export interface Login {
   username: string;
@@ -64,12 +68,25 @@ export async function waitFor<T>(
   throw new Error(`timed out waiting for ${what}`);
 }
 
+/**
+ * Returns a port that stays free until it is used. The kernel does not assign it, and other test
+ * processes cannot bind the abstract Unix socket that is named after it.
+ */
 export async function freePort(host: string) {
-  const listener = createServer().listen(0, host);
-  await once(listener, 'listening');
-  const { port } = listener.address() as AddressInfo;
-  await once(listener.close(), 'close');
-  return port;
+  for (let attempt = 0; attempt < PORT_ATTEMPTS_MAX; attempt++) {
+    const port = randomInt(...FIXED_PORTS);
+    try {
+      const reservation = createServer().listen(`\0estafette-test-port-${port}`).unref();
+      await once(reservation, 'listening');
+      const listener = createServer().listen(port, host);
+      await once(listener, 'listening');
+      await once(listener.close(), 'close');
+      return port;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
+    }
+  }
+  throw new Error(`no free port on ${host}`);
 }
 
 export class Node {
@@ -130,7 +147,7 @@ export class Node {
   }
 
   port = (listener: string) => Number(this.ready.listeners[listener].split(':').at(-1));
-  log = () => fs.readFileSync(join(this.folder, 'log'), 'utf8');
+  log = () => (this.process ? fs.readFileSync(join(this.folder, 'log'), 'utf8') : '');
 
   async kill() {
     if (this.runs && this.process?.kill('SIGKILL')) await once(this.process, 'exit');
