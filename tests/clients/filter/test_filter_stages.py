@@ -65,6 +65,8 @@ def spoil_reputation(node, deliver):
     before = metrics(node).get(reports, 0)
     for person in node.accounts[:3]:
         deliver(person, f"An offer for {person['username']}")
+    # A message that arrived after the first reports could go to Junk by itself.
+    for person in node.accounts[:3]:
         with mail.imap(node, person) as client:
             client.select("INBOX")
             assert client.uid("MOVE", "*", "Junk")[0] == "OK"
