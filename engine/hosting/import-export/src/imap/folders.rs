@@ -122,16 +122,27 @@ fn is_shared(entries: &[Value], login: &str, master: Option<&str>) -> bool {
     let is_short_for = |name: &str, address: &str| {
         address.split_once('@').is_some_and(|(local, _)| local.eq_ignore_ascii_case(name))
     };
-    entries.chunks(2).any(|entry| {
-        let [identifier, rights] = entry else { return false };
+    let mut has_owner = false;
+    let mut rights_of_others = Vec::new();
+    for entry in entries.chunks(2) {
+        let [identifier, rights] = entry else { continue };
         let name = identifier.text().unwrap_or_default();
+        let rights = rights.text().unwrap_or_default();
         let is_named = |login: &str| {
             name.eq_ignore_ascii_case(login) || is_short_for(name, login) || is_short_for(login, name)
         };
-        let is_own = is_named(login) || master.is_some_and(is_named);
-        let is_guest = !is_own && !name.starts_with('-') && !DEFAULT_IDENTIFIERS.contains(&name);
-        is_guest && rights.text().is_some_and(|rights| rights.contains('r'))
-    })
+        if is_named(login) || DEFAULT_IDENTIFIERS.contains(&name) {
+            has_owner = true;
+        } else if rights.contains('r') && !name.starts_with('-') && !master.is_some_and(is_named) {
+            rights_of_others.push(rights);
+        }
+    }
+    match rights_of_others.as_slice() {
+        [] => false,
+        // The list may name the owner otherwise than the login does, as by an address for a username.
+        [rights] => has_owner || !rights.contains('a'),
+        _ => true,
+    }
 }
 
 impl Name {
@@ -418,7 +429,8 @@ mod tests {
         {
             assert!(!check(acl), "{acl}");
         }
-        for acl in ["jane lra joe lr", "anyone lr", "jane@example.net lr"] {
+        assert!(!check("j.doe@example.org lra"));
+        for acl in ["jane lra joe lra", "j.doe lra joe lra", "anyone lr", "jane@example.net lr"] {
             assert!(check(acl), "{acl}");
         }
     }
