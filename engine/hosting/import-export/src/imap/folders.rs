@@ -430,7 +430,9 @@ mod tests {
             assert!(!check(acl), "{acl}");
         }
         assert!(!check("j.doe@example.org lra"));
-        for acl in ["jane lra joe lra", "j.doe lra joe lra", "anyone lr", "jane@example.net lr"] {
+        for acl in
+            ["jane lra joe lr", "jane lra joe lra", "j.doe lra joe lra", "anyone lr", "jane@example.net lr"]
+        {
             assert!(check(acl), "{acl}");
         }
     }
