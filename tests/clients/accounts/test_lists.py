@@ -17,6 +17,8 @@ def tenant(server):
     made = Tenant(server)
     made.create("zoe", real_name="Émilie Zéphyr", password=None)
     made.small = made.create("small", real_name="Frank Small", quota=20_000, password=None)
+    # The warning is a message too. It would arrive at any moment, and change the sizes that are compared.
+    console(server, "PATCH", f"/accounts/{made.small['username']}/filter", {"quota_warning_percent": 0})
     console(server, "POST", "/aliases", {"address": f"zephyr@{made.name}", "destinations": [made.ann["address"]]})
     return made
 
