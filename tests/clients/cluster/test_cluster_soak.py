@@ -2,7 +2,7 @@
 was acknowledged may be lost, and memory and descriptors must level off.
 
 ESTAFETTE_SOAK_MINUTES sets the duration (default: 5), and ESTAFETTE_SOAK_RATE multiplies the load.
-The option `-s` shows the faults and the measurements.
+The option `-s` shows the faults and the measurements. The test needs root.
 """
 
 import collections
@@ -24,8 +24,10 @@ from api import metrics
 from backups import Repository, next_pass
 from clustered import CONFIG, equal
 from corpus import on_the_wire
-from nodes import Cluster
+from machines import Machine
+from programs import fixture_needs
 from soak_clients import is_temporary, mixed_load
+from soak_cluster import PROGRAMS, SoakCluster
 from tenants import Tenant
 
 pytestmark = pytest.mark.tier("long", "cluster", "serial")
@@ -37,9 +39,13 @@ PAUSE_SECONDS = 2 / RATE
 SESSIONS_PER_MINUTE_MIN = 3
 # The objects that a mailbox keeps. It fills early in the run.
 KEPT = max(3, int(2 * MINUTES))
-CALM_SECONDS = min(60, 10 * MINUTES)
+CALM_SECONDS = min(45, 2 * MINUTES)
 # Longer than an election takes.
 FAULT_SECONDS = 8
+SLOW_SYNC_MS = 2000
+# The end of the fault also ends the fsyncs that it holds up.
+STALL_MS = 3_600_000
+CLOCK_ERROR_DAYS = 400
 SAMPLE_SECONDS = 1
 RECOVERY_SECONDS_MAX = 300
 # For the set-up and the final checks.
@@ -138,6 +144,36 @@ def pause(node):
         node.process.send_signal(signal.SIGCONT)
 
 
+def endure(cluster, load, kind, fault):
+    """Keeps a fault until the status names its `kind`, and every client has been served after that."""
+    with fault:
+        patiently(lambda: [] if kind in cluster.fault_kinds() else [f"the status names no {kind}"])
+        load.await_service()
+    patiently(cluster.fault_kinds)
+
+
+def faults_of(cluster, load):
+    """Returns each kind of fault as its name, its possible victims, and a function that strikes one."""
+    # The first node runs the backup and is never restarted, so that its leaks add up.
+    _, *others = cluster.nodes
+
+    def illness(name, kind, fault):
+        return name, cluster.nodes, lambda node: endure(cluster, load, kind, fault(node))
+
+    return [
+        ("SIGKILL", others, lambda node: restart(load, node, node.kill)),
+        illness("a stalled disk", "slow-disk", lambda node: node.sync_delay.of(STALL_MS)),
+        illness("a cut link", "broken-link", cluster.cut_link),
+        illness("a clock ahead", "wrong-clock", lambda node: node.wrong_clock(CLOCK_ERROR_DAYS)),
+        ("SIGTERM", others, lambda node: restart(load, node, node.stop)),
+        illness("a slow disk", "slow-disk", lambda node: node.sync_delay.of(SLOW_SYNC_MS)),
+        illness("a closed mesh port", "broken-link", cluster.closed_port),
+        ("SIGSTOP", cluster.nodes, pause),
+        illness("a loss of large packets", "broken-link", cluster.lost_large_packets),
+        illness("a clock behind", "wrong-clock", lambda node: node.wrong_clock(-CLOCK_ERROR_DAYS)),
+    ]
+
+
 def descriptors(process):
     """Omits RocksDB's table and blob files unless they are deleted, as one flush opens a dozen."""
     count = 0
@@ -158,11 +194,7 @@ def sample(node):
 
 def soak(cluster, load):
     """Injects one fault at a time. Returns each node's samples from between the faults."""
-    # The first node runs the backup and is never restarted, so that its leaks add up.
-    first, *others = cluster.nodes
-    faults = [("SIGKILL", others, lambda node: restart(load, node, node.kill)),
-              ("SIGTERM", others, lambda node: restart(load, node, node.stop)),
-              ("SIGSTOP", cluster.nodes, pause)]
+    faults = faults_of(cluster, load)
     samples, start = {node: [] for node in cluster.nodes}, time.monotonic()
     for number, (name, victims, inject) in enumerate(itertools.cycle(faults)):
         calm_end = time.monotonic() + CALM_SECONDS
@@ -178,7 +210,7 @@ def soak(cluster, load):
         inject(victim)
         cluster.settle()
         load.await_service()
-        next_pass(first, RECOVERY_SECONDS_MAX)
+        next_pass(cluster.nodes[0], RECOVERY_SECONDS_MAX)
 
 
 def thirds(samples):
@@ -215,6 +247,14 @@ def stop_and_check(server):
 
 
 @pytest.fixture
+@fixture_needs(*PROGRAMS)
+def machine():
+    """Moves the test, with the threads and processes that it starts, into a network of its own."""
+    with Machine("soak") as made, made.network():
+        yield made
+
+
+@pytest.fixture
 def started(monkeypatch):
     """Starts servers with patient timeouts, and kills those that a failure leaves behind."""
     for limit in ("nodes.START", "nodes.STOP", "nodes.SETTLE", "clustered.RECONCILE"):
@@ -229,12 +269,12 @@ def started(monkeypatch):
 
 
 @pytest.mark.timeout(60 * MINUTES + OVERHEAD_SECONDS_MAX)
-def test_nothing_is_lost_and_nothing_leaks(tmp_path, started, difficult_mail):
+def test_nothing_is_lost_and_nothing_leaks(tmp_path, difficult_mail, machine, started):
     # These are the messages that LMTP stores unchanged.
     corpus = [wire for path in difficult_mail if (wire := on_the_wire(path.read_bytes())) and b"\r\n\r\n" in wire]
     repository = Repository(tmp_path)
     config = CONFIG + SETTINGS + repository.settings(interval="5s")
-    cluster = started(Cluster(tmp_path, nodes=3, shards=1, demo=False, config=config))
+    cluster = started(SoakCluster(tmp_path, machine, nodes=3, shards=1, demo=False, config=config))
     first = cluster.nodes[0]
     # Real mail may be spam, which is still scanned but must not be rejected.
     cluster.command("filter", "policy", "--allow", "127.0.0.0/8")

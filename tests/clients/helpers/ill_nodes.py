@@ -24,6 +24,37 @@ DISK_BYTES = 8 << 30
 ANSWER_SECONDS_MAX = 20
 
 
+class SyncDelay:
+    """Slows the disk under `disk` for the processes that have `environment`. Its files are in `folder`."""
+
+    def __init__(self, folder, disk):
+        library = folder / "sync.so"
+        subprocess.run(["gcc", "-shared", "-fPIC", "-O1", "-o", library, SYNC_SHIM, "-ldl"], check=True)
+        self.file = folder / "delay"
+        self.environment = {"LD_PRELOAD": str(library), "CHAOS_FOLDER": str(disk), "CHAOS_DELAY": str(self.file)}
+
+    @contextlib.contextmanager
+    def of(self, delay_ms):
+        """Adds a delay to every fsync."""
+        self.file.write_text(str(delay_ms))
+        try:
+            yield
+        finally:
+            self.file.unlink()
+
+
+@contextlib.contextmanager
+def dropped(machine, hook, *matches):
+    """Drops the packets that satisfy one of these expressions of nftables. `hook` is `input` or `output`."""
+    rules = "".join(f"{match} drop; " for match in matches)
+    chain = f"chain {hook} {{ type filter hook {hook} priority 0; {rules}}}"
+    machine.run("nft", "-f", "-", input=f"table ip fault {{\n{chain}\n}}\n")
+    try:
+        yield
+    finally:
+        machine.run("nft", "delete", "table", "ip", "fault")
+
+
 class MachineNode(Node):
     """A node whose data directory is on a file system of its own. `cleanup` discards its machine."""
 
@@ -41,10 +72,8 @@ class MachineNode(Node):
         self.machine.run("mkfs.ext4", "-q", "-E", "lazy_journal_init=1", image)
         self.machine.run("mount", "-o", "loop,noinit_itable", image, self.disk)
         image.unlink()
-        shim = self.folder / "sync.so"
-        subprocess.run(["gcc", "-shared", "-fPIC", "-O1", "-o", shim, SYNC_SHIM, "-ldl"], check=True)
-        self.delay_file = self.folder / "delay"
-        self.environment = {"LD_PRELOAD": str(shim), "CHAOS_FOLDER": str(self.disk), "CHAOS_DELAY": str(self.delay_file)}
+        self.sync_delay = SyncDelay(self.folder, self.disk)
+        self.environment = self.sync_delay.environment
 
     @property
     def host(self):
@@ -90,24 +119,13 @@ class MachineNode(Node):
         finally:
             self.machine.run("fsfreeze", "--unfreeze", self.disk)
 
-    @contextlib.contextmanager
     def slow_disk(self, delay_ms):
         """Adds a delay to every fsync."""
-        self.delay_file.write_text(str(delay_ms))
-        try:
-            yield
-        finally:
-            self.delay_file.unlink()
+        return self.sync_delay.of(delay_ms)
 
-    @contextlib.contextmanager
     def dropping(self, match):
         """Drops the packets from other nodes that satisfy an expression of nftables."""
-        chain = f'chain input {{ type filter hook input priority 0; iifname "eth0" {match} drop; }}'
-        self.machine.run("nft", "-f", "-", input=f"table ip fault {{\n{chain}\n}}\n")
-        try:
-            yield
-        finally:
-            self.machine.run("nft", "delete", "table", "ip", "fault")
+        return dropped(self.machine, "input", f'iifname "eth0" {match}')
 
 
 class MachineCluster(Cluster):
