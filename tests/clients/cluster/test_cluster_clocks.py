@@ -1,5 +1,6 @@
 """Tests a cluster in which one clock is wrong, and the repair of groups whose time has run ahead."""
 
+import datetime
 import json
 import time
 
@@ -10,6 +11,7 @@ from api import local, metrics
 from clock import Clock, check, clock_of, delete_account, deleted_accounts, is_now, received_ms
 from clustered import CONFIG, deliver, equal, group_of, leader, text
 from conftest import needs
+from jmap import Jmap, held
 from mail import wait_for
 from nodes import Cluster, free_port
 from tenants import Tenant, console
@@ -95,6 +97,25 @@ def test_the_clock_of_a_shard_leader_dates_no_mail(new_cluster, days):
     dates = received_ms(cluster.any(), account)
     assert len(dates) == 2 and all(map(is_now, dates)), dates
     assert check(right, "log-times")["status"] == "passed"
+
+
+@needs("gcc")
+def test_a_clock_that_is_behind_sets_no_deadlines_of_jmap(new_cluster):
+    """Regression: an upload had expired when it was acknowledged, and scheduled mail was overdue."""
+    cluster = new_cluster()
+    account, recipient = cluster.accounts[1]["address"], cluster.accounts[2]["address"]
+    wrong = leader(cluster, group_of(cluster, cluster.accounts[1]))
+    client = Jmap(wrong, cluster.accounts[1])
+    draft = client.draft(account, recipient, "later")
+    wrong.clock.ahead(-400)
+    wait_for(lambda: clock_of(wrong)["state"] == "wrong", "that the node knows")
+    wait_for(lambda: leader(cluster, group_of(cluster, cluster.accounts[1])) is not wrong, "another leader")
+    blob = client.upload(text("uploaded"))
+    # Expired uploads are dropped by the next change of the account.
+    scheduled = client.submit(draft, envelope=held(account, recipient, 600))
+    assert client.download(blob).read() == text("uploaded")
+    send_at = client.get("EmailSubmission", scheduled["id"])["sendAt"]
+    assert is_now(datetime.datetime.fromisoformat(send_at).timestamp() * 1000), send_at
 
 
 @needs("gcc")

@@ -144,6 +144,12 @@ pub struct Login {
 }
 
 impl Jmap {
+    /// The time for the deadlines that are stored in a shard, in ms since 1970. While this node's clock
+    /// is wrong, it is that of the other nodes, which enforce the deadlines (decision 149).
+    pub(crate) fn now_ms(&self) -> u64 {
+        self.mail.peers().raft().clock().estimated_ms()
+    }
+
     /// Starts serving the requests that other nodes proxy here, sending delayed mail, waking snoozed
     /// mail and pushing changes, until the jobs stop.
     pub fn start(

@@ -11,7 +11,6 @@ use crate::context::{Context, decode_record, encode_record};
 use crate::error::OrFail;
 use estafette_jmap::{Error, Fields, Get, Id, Object, Set, SetResponse, date, object};
 use estafette_mailbox::{AccountView, DataType, Edit, Flags, ObjectKind, Patch, SystemFlags};
-use estafette_storage::now_ms;
 use estafette_types::{EmailId, MailboxId};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -31,8 +30,8 @@ struct Record {
 }
 
 impl Record {
-    fn put(&self, id: u64) -> Edit {
-        let expires_ms = self.is_awake.then(|| now_ms() + AWAKE_RETENTION_MS);
+    fn put(&self, id: u64, now_ms: u64) -> Edit {
+        let expires_ms = self.is_awake.then(|| now_ms + AWAKE_RETENTION_MS);
         let object = estafette_mailbox::Object { value: encode_record(self), blob: None, expires_ms };
         Edit::PutObject { kind: KIND, id, object }
     }
@@ -80,7 +79,8 @@ fn create(context: &mut Context, properties: Object) -> Result<Object, Error> {
     let mailbox = mailboxes.find(|one| Some(u64::from(one.id.0)) == number && !one.path.is_inbox());
     let mailbox =
         mailbox.ok_or_else(|| Error::property("mailboxId", "no such mailbox, or it is the inbox"))?;
-    context.edit_one(None, Record { until_ms, mailbox: mailbox.id.0, is_awake: false }.put(id))?;
+    let record = Record { until_ms, mailbox: mailbox.id.0, is_awake: false };
+    context.edit_one(None, record.put(id, context.jmap.now_ms()))?;
     Ok(object(json!({"id": Id::Email.of(id), "isAwake": false})))
 }
 
@@ -107,7 +107,7 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
 /// Returns emails whose time has come. If more are due, the change makes the schedule call again.
 pub(crate) fn wake_due(context: &mut Context) -> Result<(), Error> {
     let view = context.view()?;
-    let now_ms = now_ms();
+    let now_ms = context.jmap.now_ms();
     let inbox = view.mailboxes().or_fail()?.into_iter().find(|one| one.path.is_inbox());
     let Some(inbox) = inbox.map(|inbox| inbox.id) else { return Ok(()) };
     let due = all(&view)?.into_iter().filter(|(_, record)| !record.is_awake && record.until_ms <= now_ms);
@@ -128,7 +128,7 @@ pub(crate) fn wake_due(context: &mut Context) -> Result<(), Error> {
             flags: Patch { clear: false, add: Flags::default(), remove: seen },
             mailboxes: Patch { clear: false, add: vec![inbox], remove: vec![mailbox] },
         });
-        edits.push(Record { is_awake: true, ..record }.put(id));
+        edits.push(Record { is_awake: true, ..record }.put(id, now_ms));
     }
     // The guard stops a second node, and keeps a snooze that the user has just changed.
     context.begin(&view, SNOOZES, true);

@@ -11,7 +11,7 @@ use crate::context::Context;
 use crate::error::OrFail;
 use estafette_jmap::Error;
 use estafette_mailbox::{AccountView, Edit, HeldBlob, Object, ObjectKind, SystemFlags};
-use estafette_storage::{BlobHash, now_ms};
+use estafette_storage::BlobHash;
 use estafette_types::EmailId;
 
 /// The most drafts of one call that become uploads. More would displace the real uploads.
@@ -43,7 +43,7 @@ pub(super) fn hold(context: &Context, view: &AccountView, emails: &[EmailId]) ->
         let object = Object {
             value: holder(context),
             blob: holds_blob.then_some(HeldBlob { hash: draft.blob, size: draft.size }),
-            expires_ms: Some(now_ms() + UPLOAD_RETENTION_MS),
+            expires_ms: Some(context.jmap.now_ms() + UPLOAD_RETENTION_MS),
         };
         edits.push(Edit::PutObject { kind: ObjectKind::Upload, id: upload_id(*id), object });
     }
@@ -57,7 +57,7 @@ pub(crate) fn find(context: &Context, view: &AccountView, id: EmailId) -> Result
     if context.rights.is_some() && upload.is_none() {
         return Ok(None);
     }
-    let since_ms = now_ms().saturating_sub(UPLOAD_RETENTION_MS);
+    let since_ms = context.jmap.now_ms().saturating_sub(UPLOAD_RETENTION_MS);
     let held = upload.and_then(|upload| upload.blob).map(|blob| blob.hash);
     Ok(view.destroyed(id, since_ms).or_fail()?.or(held))
 }

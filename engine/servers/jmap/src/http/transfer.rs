@@ -13,7 +13,7 @@ use estafette_jmap::{BlobId, BlobRoot, Budget, Error, Id, Problem, byte_range};
 use estafette_mailbox::{AccountRef, Edit, HeldBlob, Object, ObjectKind, Outcome};
 use estafette_mailstore::{Error as StoreError, Spool, spooling};
 use estafette_node::admission::Permit;
-use estafette_storage::{CHUNK_BYTES, now_ms};
+use estafette_storage::CHUNK_BYTES;
 use estafette_types::{Rights, Size};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use std::sync::Arc;
@@ -131,7 +131,7 @@ impl Jmap {
         let object = Object {
             value: uploader(user.account, at.account),
             blob: blob.as_ref().map(|blob| HeldBlob { hash: blob.hash(), size }),
-            expires_ms: Some(now_ms() + UPLOAD_RETENTION_MS),
+            expires_ms: Some(self.now_ms() + UPLOAD_RETENTION_MS),
         };
         let id = u64::from_be_bytes(crate::random().map_err(problem)?);
         let edits = vec![Edit::PutObject { kind: ObjectKind::Upload, id, object }];

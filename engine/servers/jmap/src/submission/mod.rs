@@ -35,7 +35,6 @@ use estafette_jmap::{
     patched,
 };
 use estafette_mailbox::{AccountView, DataType, Edit, HeldBlob, ObjectKind};
-use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -149,12 +148,12 @@ impl Record {
         }
     }
 
-    fn put(&self, id: u64) -> Edit {
+    fn put(&self, id: u64, now_ms: u64) -> Edit {
         let is_open = self.is_open();
         let object = estafette_mailbox::Object {
             value: encode_record(self),
             blob: self.blob.filter(|_| is_open),
-            expires_ms: (!is_open).then(|| now_ms() + RETENTION_MS),
+            expires_ms: (!is_open).then(|| now_ms + RETENTION_MS),
         };
         Edit::PutObject { kind: ObjectKind::Submission, id, object }
     }
@@ -308,6 +307,7 @@ pub(crate) fn query_changes(context: &mut Context, mut arguments: Fields) -> Res
 
 fn update(context: &mut Context, id: &str, patch: &Object) -> Result<Record, Error> {
     let id = context.created.number(Id::Submission, id).ok_or_else(Error::not_found)?;
+    let now_ms = context.jmap.now_ms();
     step(context, id, &|record| {
         let mut changed = patched(&record.render(id), patch.clone())?;
         let status = changed.remove("undoStatus");
@@ -324,7 +324,7 @@ fn update(context: &mut Context, id: &str, patch: &Object) -> Result<Record, Err
             }
             Some(_) => {
                 record.stage = Stage::Cancelled;
-                Ok(Some(record.put(id)))
+                Ok(Some(record.put(id, now_ms)))
             }
         }
     })

@@ -15,7 +15,6 @@ use estafette_mailbox::{AccountRef, AccountView, Listener, Notification, Refusal
 use estafette_mailstore::Error as StoreError;
 use estafette_node::admission::Claimant;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
-use estafette_storage::now_ms;
 use estafette_types::{AccountId, ShardId};
 use futures_util::StreamExt;
 use parking_lot::Mutex;
@@ -179,7 +178,7 @@ async fn run(
         *times = tokio::task::spawn_blocking(refresh).await?;
     }
     times.check_guests(&jmap);
-    let now_ms = now_ms();
+    let now_ms = jmap.now_ms();
     let due: Vec<AccountRef> =
         times.due.iter().filter(|(_, due)| **due <= now_ms).map(|(at, _)| *at).collect();
     // A claim changes the state, and so replaces this time.

@@ -124,12 +124,13 @@ fn release(context: &mut Context) -> Result<Scheduled, Error> {
     context.begin(&view, SUBMISSIONS, false);
     let mut records = unsent(&view, None)?;
     records.retain(|(_, record)| record.is_held());
+    let now_ms = context.jmap.now_ms();
     for (id, _) in &records {
         super::step(context, *id, &|record| {
             record.epoch_ms = super::epoch(&view);
             // The attempts end a fixed time after this one.
-            record.send_ms = record.send_ms.max(estafette_storage::now_ms());
-            Ok(record.is_held().then(|| record.put(*id)))
+            record.send_ms = record.send_ms.max(now_ms);
+            Ok(record.is_held().then(|| record.put(*id, now_ms)))
         })?;
     }
     Ok(describe(&records))
@@ -141,7 +142,7 @@ fn cancel(context: &mut Context, guest: Option<AccountId>) -> Result<Scheduled, 
         context.begin(&view, SUBMISSIONS, true);
         let mut records = unsent(&view, guest)?;
         records.iter_mut().for_each(|(_, record)| record.stage = Stage::Cancelled);
-        let edits = records.iter().map(|(id, record)| record.put(*id)).collect();
+        let edits = records.iter().map(|(id, record)| record.put(*id, context.jmap.now_ms())).collect();
         let outcomes = match context.edit(None, edits, Vec::new()) {
             Err(error) if error.kind == "stateMismatch" => continue,
             outcomes => outcomes?,

@@ -17,7 +17,7 @@ use estafette_mailbox::{
 };
 use estafette_mailstore::{MailStore, UNLIMITED_WITH_GRACE};
 use estafette_smtp_server::{Rejected, StoredMessage, refusal_of_repeated};
-use estafette_storage::{NewBlob, now_ms};
+use estafette_storage::NewBlob;
 use estafette_types::{AccountId, Address, BodyType, EmailId};
 use std::num::NonZeroU64;
 use std::sync::Arc;
@@ -38,8 +38,7 @@ const NO_MEMBER_REPLY: &str = "550 5.7.1 The sender may no longer send for this 
 const CUT_OFF_REPLY: &str =
     "550 5.7.1 The password or token that scheduled this message was revoked; send it again if it is yours";
 
-fn claim(queue_id: Option<[u8; 16]>) -> Result<Stage, Error> {
-    let now_ms = now_ms();
+fn claim(queue_id: Option<[u8; 16]>, now_ms: u64) -> Result<Stage, Error> {
     let queue_id =
         queue_id.map_or_else(|| random().map(|random| StoredMessage::queue_id(now_ms, random)), Ok)?;
     Ok(Stage::Sending { queue_id, retry_ms: now_ms + LEASE_MS })
@@ -198,7 +197,7 @@ fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
     // The response names each recipient up to twice. It is charged before the message is sent.
     context.budget.spend(2 * envelope_bytes + envelope.rcpt_to.len() * RECIPIENT_RESPONSE_BYTES)?;
     envelope.to_smtp()?;
-    let now_ms = now_ms();
+    let now_ms = context.jmap.now_ms();
     let send_ms = envelope.release_ms(now_ms)?;
     let (generation, token) = credential(context);
     Ok(Record {
@@ -208,7 +207,7 @@ fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
         envelope,
         send_ms,
         client: context.user.client,
-        stage: if send_ms > now_ms { Stage::Pending } else { claim(None)? },
+        stage: if send_ms > now_ms { Stage::Pending } else { claim(None, now_ms)? },
         queue_id: None,
         epoch_ms: super::epoch(&view),
         redirect,
@@ -222,6 +221,7 @@ fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
 
 /// Records the outcome of a claimed submission. The first outcome stays, unless it is a failure.
 fn finish(context: &mut Context, id: u64, stage: &Stage) -> Result<Record, Error> {
+    let now_ms = context.jmap.now_ms();
     step(context, id, &|record| {
         if matches!(record.stage, Stage::Sent(_)) {
             return Ok(None);
@@ -230,7 +230,7 @@ fn finish(context: &mut Context, id: u64, stage: &Stage) -> Result<Record, Error
             record.queue_id = Some(queue_id);
         }
         record.stage = stage.clone();
-        Ok(Some(record.put(id)))
+        Ok(Some(record.put(id, now_ms)))
     })
 }
 
@@ -296,7 +296,7 @@ fn insert(context: &mut Context, id: u64, record: &Record) -> Result<Option<Reco
         let is_guarded = context.writes.is_guarded();
         match context.edit_with(
             Some(view.states().of(SUBMISSIONS)),
-            record.put(id),
+            record.put(id, context.jmap.now_ms()),
             cold_blob(context, record)?,
         ) {
             Err(error) if error.kind == "stateMismatch" && !is_guarded => {}
@@ -327,7 +327,7 @@ pub(super) fn create(context: &mut Context, mut properties: Object) -> Result<(u
         return Err(set_error(&rejected, context));
     }
     if keyed.is_none() && record.stage != Stage::Pending {
-        context.edit_with(None, record.put(id), cold_blob(context, &record)?)?;
+        context.edit_with(None, record.put(id, context.jmap.now_ms()), cold_blob(context, &record)?)?;
     } else if let Some(first) = insert(context, id, &record)? {
         return Ok((id, first));
     }
@@ -370,7 +370,7 @@ fn notify(context: &Context, record: &Record, queue_id: [u8; 16], reply: &str) -
     let pieces = from
         .compose(
             &format!("{:032x}", u128::from_be_bytes(queue_id)),
-            now_ms(),
+            context.jmap.now_ms(),
             &language,
             &text("not-sent-subject"),
         )
@@ -388,13 +388,14 @@ fn notify(context: &Context, record: &Record, queue_id: [u8; 16], reply: &str) -
 }
 
 fn send_one(context: &mut Context, id: u64) -> Result<(), Error> {
+    let now_ms = context.jmap.now_ms();
     let record = step(context, id, &|record| {
-        if record.due_ms().is_none_or(|due_ms| due_ms > now_ms()) {
+        if record.due_ms().is_none_or(|due_ms| due_ms > now_ms) {
             return Err(Error::not_found());
         }
         let earlier = if let Stage::Sending { queue_id, .. } = record.stage { Some(queue_id) } else { None };
-        record.stage = claim(earlier)?;
-        Ok(Some(record.put(id)))
+        record.stage = claim(earlier, now_ms)?;
+        Ok(Some(record.put(id, now_ms)))
     })?;
     let Stage::Sending { queue_id, .. } = record.stage else { return Ok(()) };
     let confirmed_ms = context.jmap.mail.peers().confirmed_time_ms();
@@ -436,10 +437,11 @@ fn fail_abandoned(context: &mut Context, view: &AccountView) -> Result<(), Error
         if !is_abandoned(&record) {
             continue;
         }
+        let now_ms = context.jmap.now_ms();
         let fail = |record: &mut Record| {
             let was_waiting = record.waiting_guest().is_some();
             record.stage = Stage::Failed(NO_MEMBER_REPLY.to_owned());
-            Ok(was_waiting.then(|| record.put(id)))
+            Ok(was_waiting.then(|| record.put(id, now_ms)))
         };
         match notify(context, &record, u128::from(id).to_be_bytes(), NO_MEMBER_REPLY) {
             Err(error) if error.ends_call() => return Err(error),
@@ -455,7 +457,8 @@ pub(super) fn send_due(context: &mut Context) -> Result<(), Error> {
     context.begin(&view, SUBMISSIONS, false);
     fail_abandoned(context, &view)?;
     let mut due = all(&view)?;
-    due.retain(|(_, record)| record.due_ms().is_some_and(|due_ms| due_ms <= now_ms()));
+    let now_ms = context.jmap.now_ms();
+    due.retain(|(_, record)| record.due_ms().is_some_and(|due_ms| due_ms <= now_ms));
     due.sort_by_key(|(_, record)| record.send_ms);
     for (id, _) in due {
         context.check_time()?;
