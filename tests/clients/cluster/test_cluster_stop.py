@@ -212,15 +212,20 @@ def test_a_node_that_nobody_probes_does_not_wait(cluster):
 
 def test_a_leaving_node_is_unready_and_serves_for_the_delay(tmp_path):
     delay_seconds = 20
-    cluster = Cluster(tmp_path, nodes=NODES, config=CONFIG + f'[sessions]\nstop_delay = "{delay_seconds}s"\n').start()
+    config = CONFIG + f'[sessions]\nstop_delay = "{delay_seconds}s"\n'
+    cluster = Cluster(tmp_path, nodes=NODES, accounts=12, config=config).start()
     node = cluster.nodes.pop()
-    with probed(node):
+    with probed(node), contextlib.ExitStack() as stack:
+        sessions = [stack.enter_context(Talk(node, account)) for account in cluster.accounts]
         end = time.monotonic() + delay_seconds * 3 / 4
         node.command("cluster", "leave", "--no-wait")
         assert not is_ready(node)
         while time.monotonic() < end:
             with mail.lmtp(node) as client:
                 client.sendmail("a@elsewhere.test", [cluster.accounts[0]["address"]], text("late"))
+            # Regression: the replicas moved away at once, which ended the sessions.
+            for session in sessions:
+                session.ok("STATUS INBOX (MESSAGES)")
             time.sleep(PROBE_SECONDS)
         assert node.process.wait(RECONCILE_SECONDS_MAX) == 0
     cluster.stop()

@@ -7,8 +7,8 @@
 //!   any point.
 //! - An unreachable node is replaced after the configured time, if another node can take its
 //!   replicas.
-//! - A leaving node keeps its directory, and thus serves, until its load balancer has had the time to
-//!   notice that it is unready.
+//! - A leaving node keeps its directory and its replicas, and thus serves, until its load balancer has had
+//!   the time to notice that it is unready.
 
 use super::members::{Confirmation, Desired, Progress, step};
 use crate::ClusterController;
@@ -38,7 +38,7 @@ const BALANCE_INTERVAL: Duration = Duration::from_secs(5);
 struct State {
     /// Since when each unreachable node has been unreachable.
     unreachable: BTreeMap<NodeId, Instant>,
-    /// Until when each leaving node keeps its directory.
+    /// Until when each leaving node keeps its directory and its replicas.
     leaving: BTreeMap<NodeId, Instant>,
     balanced: Option<Instant>,
     /// The groups whose leaders have confirmed the desired membership.
@@ -112,8 +112,8 @@ async fn round(cluster: &ClusterController, reconciler: &mut State) -> bool {
     reconciler.before = std::mem::take(&mut reconciler.errors);
     let nodes: Vec<ClusterNode> = cluster.peers.directory().read().nodes().cloned().collect();
     update_node_states(cluster, &nodes, reconciler).await;
-    place(cluster, &nodes, reconciler).await;
     let withdrawing = withdrawing_nodes(cluster, &nodes, reconciler).await;
+    place(cluster, &nodes, &withdrawing, reconciler).await;
     let mut moved = false;
     for group in [GroupId::CONTROL, GroupId::SHARED_STATE] {
         let desired = desired_everywhere(cluster, group, &nodes, &withdrawing);
@@ -208,8 +208,14 @@ async fn set_state(cluster: &ClusterController, node: NodeId, state: NodeState, 
     reconciler.record(Task::Node(node), changed.map(drop));
 }
 
-/// Adds shards as nodes join, and updates the placement of all shards.
-async fn place(cluster: &ClusterController, nodes: &[ClusterNode], reconciler: &mut State) {
+/// Adds shards as nodes join, and updates the placement of all shards. A `withdrawing` node keeps its
+/// replicas, because the loss of one ends the sessions that use it.
+async fn place(
+    cluster: &ClusterController,
+    nodes: &[ClusterNode],
+    withdrawing: &BTreeSet<NodeId>,
+    reconciler: &mut State,
+) {
     let (present, shards, replicas) = {
         let directory = cluster.peers.directory().read();
         let replicas = directory.cluster().map_or(1, |cluster| cluster.replicas);
@@ -250,6 +256,9 @@ async fn place(cluster: &ClusterController, nodes: &[ClusterNode], reconciler: &
             continue;
         };
         let Some(replicas) = next_placement(&placed, &wanted, &status.voter_ids()) else { continue };
+        if placed.iter().any(|node| withdrawing.contains(node) && !replicas.contains(node)) {
+            continue;
+        }
         let placed = cluster.peers.system_change(Change::PlaceShard { shard, replicas }).await;
         reconciler.record(Task::Place(shard), placed.map(drop));
     }
