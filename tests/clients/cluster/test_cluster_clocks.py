@@ -116,6 +116,9 @@ def test_a_clock_that_is_behind_sets_no_deadlines_of_jmap(new_cluster):
     assert client.download(blob).read() == text("uploaded")
     send_at = client.get("EmailSubmission", scheduled["id"])["sendAt"]
     assert is_now(datetime.datetime.fromisoformat(send_at).timestamp() * 1000), send_at
+    url = f"https://127.0.0.1:{free_port('127.0.0.1')}/"
+    expires = client.create("PushSubscription", deviceClientId="phone", url=url)["expires"]
+    assert datetime.datetime.fromisoformat(expires).timestamp() > time.time(), expires
 
 
 @needs("gcc")

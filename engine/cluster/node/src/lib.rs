@@ -193,6 +193,13 @@ impl Peers {
         self.raft.clock().confirmed_ms()
     }
 
+    /// The time with which this node would stamp an entry, in milliseconds since the Unix epoch. While
+    /// its clock is wrong, this is the time of the other nodes. The destruction of data must not rely
+    /// on it (decision 149).
+    pub fn estimated_time_ms(&self) -> u64 {
+        self.raft.clock().estimated_ms()
+    }
+
     /// The control group, which replicates the directory.
     pub fn control(&self) -> &GroupClient {
         &self.control

@@ -213,7 +213,7 @@ impl Live {
 
     /// The best estimate of the time, in ms since 1970. A prune must not rely on it.
     pub(crate) fn now_ms(&self) -> u64 {
-        self.mail.peers().raft().clock().estimated_ms()
+        self.mail.peers().estimated_time_ms()
     }
 
     /// Says why a backup lacks a blob.

@@ -77,7 +77,7 @@ impl Reports {
 
     async fn send_due(self: Arc<Self>, delay_seconds: u64, retry_ms: &mut u64) -> JobResult {
         // A period ends at the log's time, so a clock that has jumped would end it before midnight.
-        let estimated_ms = self.mail.peers().raft().clock().estimated_ms();
+        let estimated_ms = self.mail.peers().estimated_time_ms();
         let until = (estimated_ms / 1000).saturating_sub(delay_seconds) / DAY_SECONDS * DAY_SECONDS;
         let periods = outgoing::periods(self.mail.store())?;
         // A period that was closed on request a moment ago gets its round from that request.

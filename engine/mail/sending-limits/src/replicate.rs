@@ -161,7 +161,7 @@ impl Limiter {
         let _flushing = self.flushing.lock().await;
         let node = self.mail.peers().id().0;
         // The time of a batch expires the counts of all nodes.
-        let now_ms = self.mail.peers().raft().clock().estimated_ms();
+        let now_ms = self.mail.peers().estimated_time_ms();
         let Some(batch) = self.unreplicated.lock().next_batch(node, now_ms) else { return Ok(Vec::new()) };
         let subjects = batch.subjects().into_iter().collect();
         match self.propose(&Command::Add(batch)).await {

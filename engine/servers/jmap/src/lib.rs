@@ -147,7 +147,7 @@ impl Jmap {
     /// The time for the deadlines that are stored in a shard, in ms since 1970. While this node's clock
     /// is wrong, it is that of the other nodes, which enforce the deadlines (decision 149).
     pub(crate) fn now_ms(&self) -> u64 {
-        self.mail.peers().raft().clock().estimated_ms()
+        self.mail.peers().estimated_time_ms()
     }
 
     /// Starts serving the requests that other nodes proxy here, sending delayed mail, waking snoozed

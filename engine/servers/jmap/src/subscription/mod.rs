@@ -30,7 +30,6 @@ use estafette_jmap::push::{self, Keys, NewSubscription};
 use estafette_jmap::{Capability, Error, Fields, Get, Id, Object, Set, SetResponse, date, object, patched};
 use estafette_mailbox::{AccountRef, AccountView, DataType, Edit, ObjectKind, Outcome, Refusal};
 use estafette_node::admission::{Pool, RateLimit, Shares};
-use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -130,9 +129,8 @@ struct Record {
 }
 
 impl Record {
-    /// Whether the subscription is in force, and belongs to one of `credentials`.
-    fn is_alive(&self, view: &AccountView, credentials: &[Fingerprint]) -> bool {
-        let now_ms = now_ms();
+    /// Whether the subscription is in force at `now_ms`, and belongs to one of `credentials`.
+    fn is_alive(&self, view: &AccountView, credentials: &[Fingerprint], now_ms: u64) -> bool {
         self.epoch_ms == view.row().epoch_ms
             && self.expires_ms.is_none_or(|time_ms| now_ms < time_ms)
             && (self.sent.is_some() || now_ms < self.created_ms.saturating_add(VERIFICATION_MAX_MS))
@@ -191,7 +189,8 @@ fn stored(view: &AccountView) -> Result<BTreeMap<u64, Record>, Error> {
 /// The subscriptions of the request's credential.
 fn own(context: &Context, view: &AccountView) -> Result<BTreeMap<u64, Record>, Error> {
     let mut all = stored(view)?;
-    all.retain(|_, record| record.is_alive(view, context.user.credential.as_slice()));
+    let now_ms = context.jmap.now_ms();
+    all.retain(|_, record| record.is_alive(view, context.user.credential.as_slice(), now_ms));
     Ok(all)
 }
 
@@ -220,8 +219,7 @@ fn commit<T>(
 }
 
 /// Limits the time that a client asks for.
-fn expiry(credential: Fingerprint, wanted_ms: Option<i64>) -> Result<Option<u64>, Error> {
-    let now_ms = now_ms();
+fn expiry(credential: Fingerprint, wanted_ms: Option<i64>, now_ms: u64) -> Result<Option<u64>, Error> {
     let wanted_ms = wanted_ms.map(|time_ms| u64::try_from(time_ms).unwrap_or(0));
     if wanted_ms.is_some_and(|time_ms| time_ms <= now_ms) {
         return Err(Error::property("expires", "the time has passed"));
@@ -250,7 +248,8 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
 
 fn check_room(context: &Context, view: &AccountView) -> Result<(), Error> {
     let credentials = context.jmap.pusher.sign_ins.fingerprints(context.at.account);
-    let total = stored(view)?.values().filter(|record| record.is_alive(view, &credentials)).count();
+    let now_ms = context.jmap.now_ms();
+    let total = stored(view)?.values().filter(|record| record.is_alive(view, &credentials, now_ms)).count();
     if total < ACCOUNT_SUBSCRIPTIONS_MAX && own(context, view)?.len() < CREDENTIAL_SUBSCRIPTIONS_MAX {
         return Ok(());
     }
@@ -271,13 +270,14 @@ fn create(context: &mut Context, credential: Fingerprint, properties: Object) ->
     let target = Target { url, origin, keys: new.keys };
     let view = context.view()?;
     let sealed = jmap.mail.directory().data_key().seal(&encode_record(&target));
+    let now_ms = jmap.now_ms();
     let record = Record {
         device: new.device,
         credential: credential.digest,
         epoch_ms: view.row().epoch_ms,
         target: BASE64_STANDARD.encode(sealed.into_bytes()),
-        created_ms: now_ms(),
-        expires_ms: expiry(credential, new.expires_ms)?,
+        created_ms: now_ms,
+        expires_ms: expiry(credential, new.expires_ms, now_ms)?,
         types: new.types,
         announces_mail: new.announces_mail,
         sent: None,
@@ -316,7 +316,7 @@ fn update(context: &mut Context, credential: Fingerprint, id: &str, patch: &Obje
         }
         if fields.has("expires") {
             let wanted_ms = fields.date("expires")?;
-            record.expires_ms = expiry(credential, wanted_ms)?;
+            record.expires_ms = expiry(credential, wanted_ms, context.jmap.now_ms())?;
             let expires = record.expires_ms.map(date::utc);
             if expires != wanted_ms.map(date::utc) {
                 others.insert("expires".to_owned(), expires.into());

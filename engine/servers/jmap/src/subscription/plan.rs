@@ -11,7 +11,6 @@ use crate::error::OrFail;
 use crate::states::{self, States};
 use estafette_jmap::{Error, Fields, Id, object};
 use estafette_mailbox::{AccountView, DataType, Edit, Email, SystemFlags};
-use estafette_storage::now_ms;
 use estafette_types::EmailId;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -58,10 +57,11 @@ pub(super) fn plan(context: &mut Context, paused: &BTreeSet<u64>) -> Result<Plan
     let mut plan = Plan { state, ids, pushes: Vec::new(), results: Results::new() };
     let is_due = |id: u64, record: &Record| !paused.contains(&id) && !record.changed(&states).is_empty();
     let credentials = jmap.pusher.sign_ins.fingerprints(view.at().account);
+    let now_ms = jmap.now_ms();
     let mut of_teams = BTreeMap::new();
     // The account's own mail comes first, because the shard of a team may be slow. Recording the results
     // leads to another round.
-    if all.iter().all(|(id, record)| record.is_alive(&view, &credentials) && !is_due(*id, record)) {
+    if all.iter().all(|(id, record)| record.is_alive(&view, &credentials, now_ms) && !is_due(*id, record)) {
         for (id, record) in all.iter().filter(|(id, _)| !paused.contains(id)) {
             of_teams.extend(teams::next_change(context, record)?.map(|change| (*id, change)));
         }
@@ -74,7 +74,7 @@ pub(super) fn plan(context: &mut Context, paused: &BTreeSet<u64>) -> Result<Plan
     context.wait(move |_| async move { sign_ins.barrier().await })?.or_fail()?;
     let credentials = jmap.pusher.sign_ins.fingerprints(view.at().account);
     for (id, record) in all {
-        match record.target(&jmap).filter(|_| record.is_alive(&view, &credentials)) {
+        match record.target(&jmap).filter(|_| record.is_alive(&view, &credentials, now_ms)) {
             None => drop(plan.results.insert(id, None)),
             Some(target) if !is_due(id, &record) => {
                 if let Some(change) = of_teams.remove(&id) {
@@ -121,8 +121,8 @@ impl Plan {
     ) -> Result<(), Error> {
         let since = record.sent.as_ref().and_then(|sent| sent.get(DELIVERY)?.parse::<u64>().ok());
         let is_wanted = crate::settings::wants_notifications(context.mail(), view.at().account);
-        let (state, emails) =
-            new_mail(view, since.filter(|_| is_wanted), now_ms().saturating_sub(NEW_MAX_MS))?;
+        let oldest_ms = context.jmap.now_ms().saturating_sub(NEW_MAX_MS);
+        let (state, emails) = new_mail(view, since.filter(|_| is_wanted), oldest_ms)?;
         let changed = States::from([(DELIVERY, state.to_string())]);
         if emails.is_empty() {
             self.results.insert(id, Some(record.after(&changed)));

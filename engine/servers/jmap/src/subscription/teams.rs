@@ -17,7 +17,6 @@ use estafette_jmap::{Error, Id, Object, object};
 use estafette_mailbox::{AccountView, DataType};
 use estafette_node::{Channel, PeerCall};
 use estafette_record::{Decode, Encode};
-use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -163,8 +162,8 @@ pub(super) fn next_change(context: &Context, record: &Record) -> Result<Option<T
         let name = position_name(team);
         let since = sent.get(&name).and_then(|state| state.parse::<u64>().ok());
         let age_ms = if since.is_some() { plan::NEW_MAX_MS } else { FIRST_MAX_MS };
-        let question =
-            Question { team, since, oldest_ms: now_ms().saturating_sub(age_ms).max(record.created_ms) };
+        let oldest_ms = context.jmap.now_ms().saturating_sub(age_ms).max(record.created_ms);
+        let question = Question { team, since, oldest_ms };
         let news = context.wait(|mail| async move { ask_with(&mail, NEWS, team, question).await })?;
         let Some(news) = news.ok().filter(|news| since != Some(news.state)) else { continue };
         let mut sent = sent.clone();
