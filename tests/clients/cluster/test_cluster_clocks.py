@@ -11,6 +11,7 @@ from api import local, metrics
 from clock import Clock, check, clock_of, delete_account, deleted_accounts, is_now, received_ms
 from clustered import CONFIG, deliver, equal, group_of, leader, text
 from conftest import needs
+from dav import Dav, event
 from jmap import Jmap, held
 from mail import wait_for
 from nodes import Cluster, free_port
@@ -119,6 +120,21 @@ def test_a_clock_that_is_behind_sets_no_deadlines_of_jmap(new_cluster):
     url = f"https://127.0.0.1:{free_port('127.0.0.1')}/"
     expires = client.create("PushSubscription", deviceClientId="phone", url=url)["expires"]
     assert datetime.datetime.fromisoformat(expires).timestamp() > time.time(), expires
+
+
+@needs("gcc")
+def test_a_clock_that_is_behind_loses_no_invitation(new_cluster):
+    """Regression: the leader took a new invitation for too old, and dropped it without an attempt."""
+    cluster = new_cluster()
+    organizer, guest = cluster.accounts[1:3]
+    right = leader(cluster, group_of(cluster, organizer))
+    wrong = other_than(cluster, right)
+    wrong.clock.ahead(-2)
+    wait_for(lambda: clock_of(wrong)["state"] == "wrong", "that the node knows")
+    client = Dav(wrong, organizer)
+    people = f"ORGANIZER:mailto:{organizer['address']}", f"ATTENDEE;PARTSTAT=NEEDS-ACTION:mailto:{guest['address']}"
+    client.put(client.calendar + "a.ics", event("a", "SUMMARY:Tea", *people))
+    wait_for(lambda: "Invitation: Tea" in Jmap(right, guest).subjects(), "the invitation")
 
 
 @needs("gcc")

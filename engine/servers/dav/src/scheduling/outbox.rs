@@ -123,7 +123,8 @@ impl Context {
             }
         };
         let name = format!("{:020}", row.change);
-        let time_ms = now_ms();
+        // The leader gives up on an entry by this time, so a wrong clock of this node must not set it.
+        let time_ms = self.dav.mail.peers().estimated_time_ms();
         let id = digest(format!("{} {name} {time_ms} {meeting:?}", self.account.id).as_bytes());
         let author = Author { account: sender, client: self.user.client, time_ms, id };
         let messages = messages.into_iter().map(outgoing).collect();
