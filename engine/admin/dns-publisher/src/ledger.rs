@@ -81,4 +81,12 @@ mod tests {
         assert!(names.iter().all(|name| decoded.has(&((*name).to_owned(), Type::Txt), name)));
         assert!(!decoded.has(&("example.org".to_owned(), Type::Txt), "another text"));
     }
+
+    #[test]
+    fn a_list_keeps_its_format() {
+        let mut ledger = Ledger::decode(&Domain::parse("example.org").unwrap(), None);
+        ledger.record(&("_dmarc.example.org".to_owned(), Type::Txt), &["abc".to_owned()]);
+        let rows = vec![("_dmarc.@".to_owned(), "TXT".to_owned(), vec![0x6437_b3ac_3846_5133_u64])];
+        assert_eq!(ledger.encode(true).unwrap().list, estafette_record::encode(&rows));
+    }
 }

@@ -1,6 +1,7 @@
 //! Format fixtures of the commands and rows of web sessions.
 
 use super::machine::{Command, Method, Stage, Tables, WebSession, WebSessionMachine};
+use estafette_directory::Issuer;
 use estafette_fixture as fixture;
 use estafette_mailbox::{SignIn, SignInAttempt, SignInProtocol, SignInResult};
 use estafette_raft::Machine;
@@ -70,6 +71,11 @@ fn commands_and_rows_keep_their_format() {
             made.push(fixture::row(&row.key, &row.value));
         }
     }
+    let mut by_link = open(4, Stage::SignedIn, None);
+    if let Command::Open { session, .. } = &mut by_link {
+        session.issuer = Some(Issuer { account: AccountId(1), generation: 2, token: Some(300) });
+    }
+    made.push(fixture::record(&by_link, &by_link));
     fixture::check("src/web/fixtures/formats.hex", made);
     machine.load(&tx).unwrap();
     let view = machine.view();

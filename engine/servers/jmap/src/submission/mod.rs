@@ -393,4 +393,13 @@ mod tests {
         assert_eq!(encode_record(&record), value);
         assert!(decode_record::<Record>(&[&b"\x02"[..], json.as_bytes()].concat()).is_err());
     }
+
+    #[test]
+    fn a_stored_submission_keeps_its_credential() {
+        let json = r#"{"identity":1,"email":2,"thread":3,"envelope":{"mailFrom":{"email":"a@example.org",
+            "parameters":null},"rcptTo":[]},"send_ms":4,"client":"192.0.2.1","stage":"Pending",
+            "guest":5,"generation":6,"token":7}"#;
+        let record: Record = decode_record(json.as_bytes()).unwrap();
+        assert_eq!((record.guest, record.generation, record.token), (Some(5), NonZeroU64::new(6), Some(7)));
+    }
 }
