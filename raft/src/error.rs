@@ -34,8 +34,8 @@ pub enum Error {
         /// The affected group.
         group: GroupId,
     },
-    /// Leadership or the connection was lost while a proposal was in flight. Its outcome is
-    /// unknown.
+    /// Leadership or the connection was lost while a proposal was in flight, or this replica has not
+    /// applied it in time. The caller must treat its outcome as unknown.
     #[error("{group} was interrupted; the outcome of the proposal is unknown")]
     Interrupted {
         /// The affected group.

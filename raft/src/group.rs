@@ -61,8 +61,7 @@ pub(crate) struct Limits {
 }
 
 /// How long a follower waits to apply a proposal that the leader has committed, counted from the last
-/// progress of the group's transfers. After this, the call still succeeds, although the write is not yet
-/// readable on this node.
+/// progress of the group's transfers. After this, the call fails with [`Error::Interrupted`].
 const READABLE_WAIT: Duration = Duration::from_secs(30);
 /// How long a forwarded proposal's blobs stay pinned while its entry has not yet reached this node.
 const PIN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -170,7 +169,7 @@ impl Group {
                 let (index, response) =
                     self.until_replaced(leader, forwarded, Error::Interrupted { group }).await?;
                 if until == Until::Readable {
-                    self.wait_readable(index).await;
+                    self.wait_readable(index).await?;
                 } else {
                     self.pin_until_written(pin, index);
                 }
@@ -216,9 +215,12 @@ impl Group {
         });
     }
 
-    /// Waits for a committed entry to be applied here. A lagging replica delays the caller but does
-    /// not fail the call.
-    async fn wait_readable(&self, index: u64) {
+    /// Waits for a committed entry to be applied here, or for the removal of this replica.
+    ///
+    /// # Errors
+    /// [`Error::Interrupted`] if the replica lags for too long. After a success, the caller would decide
+    /// its next write from rows that lack this one.
+    async fn wait_readable(&self, index: u64) -> Result<(), Error> {
         let mut left = self.0.shared.left.subscribe();
         let mut readable = self.0.shared.readable.subscribe();
         let applied = async { readable.wait_for(|readable| *readable >= index).await.is_ok() };
@@ -231,9 +233,11 @@ impl Group {
             applied = until_moving_deadline(deadline, applied) => if applied != Some(true) {
                 let group = self.id();
                 tracing::warn!(%group, index, "replica is lagging; a committed write is not yet readable on this node");
+                return Err(Error::Interrupted { group });
             },
             _ = left.wait_for(|left| *left) => {}
         }
+        Ok(())
     }
 
     /// Returns whether this node's disk is stalled, or much slower than those of its peers.

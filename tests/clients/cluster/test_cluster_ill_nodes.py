@@ -20,6 +20,7 @@ import pytest
 import mail
 from clustered import CONFIG, advice, group_of, leader, text
 from ill_nodes import ANSWER_SECONDS_MAX, MESH_PORT, PROGRAMS, MachineCluster, MachineNode, all_of, cut_links
+from imap_talk import Talk
 from jmap import Jmap
 from mail import wait_for
 from programs import fixture_needs
@@ -312,6 +313,24 @@ def test_a_leader_whose_port_is_closed_gives_way(three):
         assert wait_for(lambda: ill.readiness().get("waiting_for"), "a reason", SECONDS_MAX)
         status = healthy[0].ask("cluster", "status")
         assert [advice(status, node.number)[0] for node in (ill, *healthy)] == [True, False, False], status
+
+
+def test_a_replica_that_gets_no_entries_reports_no_false_expunge(three):
+    """Regression: STORE succeeded although its node could not read the flag, so EXPUNGE found nothing to do."""
+    shard, account = next(iter(three.by_shard.items()))
+    healthy = leader(three, shard)
+    lagging = others(three, healthy)[0]
+    with lagging.machine.network(), Talk(lagging, account, timeout=SECONDS_MAX) as talk:
+        _, uid = talk.append("Drafts", text("doomed"))
+        talk.select("Drafts")
+        # The node still reaches the leader, which commits its writes but cannot send them back.
+        with lagging.dropping(f"tcp dport {MESH_PORT}"):
+            _, end = talk.command(rf"UID STORE {uid} +FLAGS (\Deleted)")
+            if end.startswith(b"OK"):
+                _, end = talk.command(f"UID EXPUNGE {uid}")
+    with healthy.machine.network(), Talk(healthy, account) as talk:
+        talk.select("Drafts")
+        assert end.startswith(b"NO [UNAVAILABLE]") or uid not in talk.search("UID SEARCH ALL"), end
 
 
 def test_a_leader_whose_large_packets_are_lost_gives_way(three):
