@@ -33,7 +33,7 @@ FIELD = "X-Soak-Token"
 SENDER = "a@elsewhere.test"
 FLAG, FOLDER = r"\Flagged", "Moved"
 # A deletion that got no answer can take effect during the next session, hence the last two.
-TEMPORARY = re.compile(r"\[UNAVAILABLE\]|\[SYS/TEMP\]|\[IN-USE\]|\(TRYLATER\)|serverUnavailable|-ERR EOF"
+TEMPORARY = re.compile(r"\[UNAVAILABLE\]|\[SYS/TEMP\]|\[IN-USE\]|\(TRYLATER\)|serverUnavailable|serverPartialFail|-ERR EOF"
                        r"|\[EXPUNGEISSUED\]|expunged by another session")
 
 
