@@ -29,7 +29,9 @@ const filesIn = (folder: string) =>
 function spamAssassin() {
   const cache = ESTAFETTE_CACHE ?? join(homedir(), '.cache/estafette');
   const folder = join(cache, 'corpus/spam-assassin-0.2.3/package/data');
-  expect(existsSync(folder), `${folder} is missing; run deploy/test client imap_corpus`).toBe(true);
+  expect(existsSync(folder), `${folder} is missing; run deploy/test long "set-up: corpus"`).toBe(
+    true,
+  );
   const step = CORPUS === 'all' ? 1 : Number(CORPUS);
   return filesIn(folder)
     .filter((path) => path.endsWith('.txt'))

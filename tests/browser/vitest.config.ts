@@ -9,13 +9,16 @@ class TourFirst extends BaseSequencer {
   }
 }
 
+const isAdverse = process.env.CONDITIONS === 'adverse';
+
 export default defineConfig({
   test: {
-    testTimeout: 120_000,
+    // The latency and the second tabs make a test about three times as long.
+    testTimeout: isAdverse ? 360_000 : 120_000,
     hookTimeout: 180_000,
     expect: { poll: { timeout: 20_000 } },
     // Each file runs a server and a browser. Under adverse conditions, most of its time is latency.
-    maxWorkers: process.env.CONDITIONS === 'adverse' ? 4 : 3,
+    maxWorkers: isAdverse ? 4 : 3,
     sequence: { sequencer: TourFirst },
   },
 });
