@@ -19,8 +19,8 @@ PORTS = {"smtp": 25, "submissions": 465, "submission": 587, "imap": 143, "imaps"
 MASTER_LOGIN = re.compile(rf"Login: user=<(?P<user>.*?)>, as=<{MASTER[0]}>.* session=<(?P<session>.*?)>")
 COMMAND = re.compile(r"<(?P<session>[^<>]*)>: Debug: Command finished: (?!LOGOUT)")
 LOGOUT = re.compile(r"<(?P<session>[^<>]*)>: Info: Disconnected")
-# The log of a busy Dovecot can lack the end of a session. That was seen once in 14,000 sessions.
-UNLOGGED_ONE_IN = 5000
+# A busy Dovecot sometimes logs the end of a session without the prefix that names it.
+UNNAMED_LOGOUT = re.compile(r" (?:imap|pop3): Info: Disconnected")
 
 INSTALL = """
 mount --bind "$0/home" /home
@@ -283,7 +283,7 @@ class CpanelServer:
         log = self.dovecot_log()[offset:]
         sessions = {found["session"] for found in MASTER_LOGIN.finditer(log)}
         unended = sessions - {found["session"] for found in LOGOUT.finditer(log)}
-        assert len(unended) <= len(sessions) // UNLOGGED_ONE_IN, "sessions of the master user have stayed open"
+        assert len(unended) <= len(UNNAMED_LOGOUT.findall(log)), f"sessions of the master user have stayed open: {unended}"
         commands = [found["session"] for found in COMMAND.finditer(log) if found["session"] in sessions]
         last = {session: number for number, session in enumerate(commands)}
         peak = 0

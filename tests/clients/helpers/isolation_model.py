@@ -170,6 +170,8 @@ class Model:
         self.journaled = {}
         # The author of the message that is being resolved; `None` for the outside.
         self.author = None
+        # The recipients that have passed that message to another customer, whether or not it was taken there.
+        self.passers = []
         for customer in CUSTOMERS:
             self.administrators[customer] = self.add_account(f"admin@{customer}")
         for domain, customer in DOMAINS.items():
@@ -289,6 +291,8 @@ class Model:
         is_text = isinstance(destination.target, str)
         if self.is_remote(address):
             return [Copy(address, route, kinds)] if recipient or is_text else []
+        if route and route[-1].customer != customer_of(address):
+            self.passers.append(route[-1])
         if recipient and not self.admits(recipient):
             # A suspension may defer the message before its sender is judged.
             require(not self.suspended)
@@ -348,6 +352,7 @@ class Model:
         for account in (copy.to for copy in copies if isinstance(copy.to, Account)):
             needed.setdefault(domain_of(account.address), set()).add(account.address)
         reached = [one for copy in copies for one in (author, *copy.route, copy.to) if isinstance(one, Recipient)]
+        reached += self.passers
         allowed = {customer: set() for customer in (customer_of(address), *(one.customer for one in reached))}
         for one in (one for one in self.recipients if one.customer in allowed):
             allowed[one.customer].update(to.address for listed in one.lists.values() for to in listed)
@@ -360,6 +365,7 @@ class Model:
         if self.is_remote(address) and not author:
             return {REFUSED}
         self.author = author
+        self.passers = []
         reply, copies = self.resolve(address)
         self.author = None
         if is_virus:
