@@ -17,6 +17,7 @@ import mail
 import programs
 from clustered import CONFIG, RECONCILE_SECONDS_MAX, advice, found, text
 from conftest import needs
+from ill_nodes import SyncDelay
 from imap_talk import Talk
 from jmap import Jmap
 from mail import wait_for
@@ -28,6 +29,7 @@ pytestmark = pytest.mark.tier("full", "cluster")
 NODES = 4
 BALANCED = ("smtp", "submission", "imaps", "https")
 PROBE_SECONDS = 0.2
+SLOW_SYNC_MS = 150
 # Far longer than a test waits for a stop.
 ENDLESS_DELAY = '[sessions]\nstop_delay = "1h"\ndrain_timeout = "1m"\n'
 
@@ -197,6 +199,26 @@ def test_a_stopping_node_serves_without_leading_until_a_second_signal(cluster):
         assert text("late") in found(node, account)
         assert Jmap(node, account).open("GET", "/.well-known/jmap").headers["connection"] == "close"
         node.stop()
+
+
+@needs("gcc")
+def test_the_other_nodes_stay_ready_during_a_handover(tmp_path):
+    cluster = Cluster(tmp_path, nodes=3, config=CONFIG)
+    delay = SyncDelay(tmp_path, tmp_path)
+    for node in cluster.nodes:
+        node.environment = delay.environment
+    cluster.start()
+    try:
+        leaders = [group["leader"] for group in cluster.status()["groups"]]
+        stopping, *others = sorted(cluster.nodes, key=lambda node: -leaders.count(node.number))
+        wait_for(lambda: all(map(is_ready, others)), "readiness")
+        answers = []
+        # An election waits for several fsyncs, and then lasts longer than the pause between two probes.
+        with delay.of(SLOW_SYNC_MS), repeating(lambda: answers.extend(map(is_ready, others))) as failures:
+            stopping.stop()
+        assert answers and all(answers) and not failures, (answers, failures)
+    finally:
+        cluster.stop()
 
 
 def test_an_interrupt_does_not_wait_for_the_balancer(cluster):

@@ -16,6 +16,7 @@ mod cold_tier;
 mod declared_metrics;
 mod dns;
 mod domain;
+mod elections;
 mod integrations;
 mod journals;
 mod legal_holds;
@@ -47,7 +48,7 @@ use parking_lot::Mutex;
 use std::cmp::Reverse;
 use std::ops::{Deref, Range};
 use std::sync::{Arc, LazyLock};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 const ENGLISH: &str = include_str!("../../../web/app/src/features/dashboard/en.ftl");
 /// The interval at which the list for the metrics is renewed.
@@ -111,6 +112,7 @@ impl Health {
         stalls::serve(self);
         dns::start(self, jobs);
         claims::start(self, jobs);
+        elections::start(self, jobs);
         jobs.add(Job::every("health-checks", INTERVAL), self, |health| async move {
             health.check_server().await;
             Ok(Done)
@@ -164,7 +166,8 @@ impl Health {
     }
 
     /// Whether the directory is current, and every group is running and knows a leader. A shard without
-    /// a quorum needs none, because the node can still serve the other accounts.
+    /// a quorum needs none, because the node can still serve the other accounts. A group may also lack one for
+    /// the moment of an election.
     pub fn has_leaders(&self) -> bool {
         self.waiting_for().is_none()
     }
@@ -182,6 +185,7 @@ impl Health {
         self.groups().into_iter().find_map(|(name, status)| match status.leader {
             _ if !status.running => Some(format!("a restart, because its replica of {name} has stopped")),
             None if !self.peers.can_call_majority(&status) => None,
+            None if self.checks.elections.is_brief(status.group, Instant::now()) => None,
             None => Some(format!("the election of a leader of {name}")),
             Some(_) => None,
         })
@@ -208,6 +212,7 @@ impl Health {
 struct Checks {
     dns: dns::Results,
     claims: claims::Schedule,
+    elections: elections::Elections,
     domains: Survey<dns::Summary>,
     queue: Survey<queue::Stuck>,
     journals: Survey<estafette_mailstore::Backlogs>,
