@@ -250,3 +250,28 @@ impl Retries {
         if batch.is_empty() { Ok(()) } else { store.apply_batch(batch) }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_attempt_keeps_its_format() {
+        let first = [b"\x50".as_slice(), &[1; 16]].concat();
+        let recipients = b"\x81\x61a\x82\x61a\x61b".to_vec();
+        let body = [b"\x58\x20".as_slice(), &[2; 32]].concat();
+        let fields = [first, recipients, body, vec![5]].concat();
+
+        // Version 0.1.0 wrote five fields, without the number of rebuilds.
+        let mut attempt = Attempt::decode(&[&[0x85], fields.as_slice()].concat()).unwrap();
+        assert_eq!(attempt.first, [1; 16]);
+        assert_eq!(attempt.done, ["a".to_owned()].into());
+        assert_eq!(attempt.owed, ["a".to_owned(), "b".to_owned()].into());
+        assert_eq!(attempt.body, [2; 32]);
+        assert_eq!(attempt.time_ms, 5);
+        assert_eq!(attempt.rebuilds, 0);
+
+        attempt.rebuilds = 3;
+        assert_eq!(estafette_record::encode(&attempt), [&[0x86], fields.as_slice(), &[3]].concat());
+    }
+}
