@@ -159,6 +159,23 @@ def test_a_report_has_the_whole_envelope_of_a_submission_and_only_the_own_part_o
         assert inbox(node, firm.ann)[-1] in report.raw
 
 
+def test_an_alias_expands_to_another_customer_and_an_account_forwards_through_an_alias(node, relay):
+    firm, other = Firm(node, relay), Firm(node, relay)
+    ann, bob, partner = firm.ann["address"], firm.bob["address"], f"partner@{other.name}"
+    team, outside = f"team@{firm.name}", f"outside@{firm.name}"
+    # The other customer's address leads back, so that the alias has only one mailbox behind it.
+    node.command("alias", "create", partner, ann)
+    node.command("alias", "create", team, ann, partner)
+    node.command("alias", "create", outside, "private@far.test")
+    node.command("account", "forward", bob, outside)
+    await_directory(node)
+
+    receive(node, [team], "list")
+    assert firm.recipients("list") == {f"To: {ann}, Expanded: {team}", f"To: {partner}, Expanded: {team}"}
+    receive(node, [bob], "forward")
+    assert firm.recipients("forward") == {f"To: private@far.test, Forwarded: {bob}"}
+
+
 def test_rules_replies_bounces_and_jmap_are_journaled_and_notices_are_not(node, relay):
     firm = Firm(node, relay)
     ann, bob = firm.ann["address"], firm.bob["address"]

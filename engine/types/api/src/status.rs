@@ -172,8 +172,9 @@ pub struct Liveness {
 /// The response to `GET /health/ready`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Readiness {
-    /// Whether the directory is current, all groups have a leader, the store has not failed, the node
-    /// is not leaving the cluster, and no long stall of a thread has made it give way to the others.
+    /// Whether the directory is current, no election has lasted about three seconds, the store has not
+    /// failed, the node is not leaving the cluster, and no long stall of a thread has made it give way
+    /// to the others.
     pub ready: bool,
     /// Whether incoming mail is accepted, which also requires free disk space.
     pub accepts_mail: bool,

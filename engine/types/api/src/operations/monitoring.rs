@@ -21,11 +21,12 @@ operations! {
         served: AtRoot,
     }
 
-    /// Returns 200 if a leader reaches the node, its directory is current, all groups have a leader
-    /// and the store has not failed, and 503 otherwise. A full disk does not make the node unready,
-    /// because reads still work. A thread that has stalled for 30 seconds does, but only while another
-    /// node serves without a stall. So do a disk that is much slower than those of the other nodes, a
-    /// broken link to a leader, a wrong clock and the order to stop. `waiting_for` gives the reason.
+    /// Returns 200 if a leader reaches the node, its directory is current, no election has lasted
+    /// about three seconds and the store has not failed, and 503 otherwise. A full disk does not make
+    /// the node unready, because reads still work. A thread that has stalled for 30 seconds does, but
+    /// only while another node serves without a stall. So do a disk that is much slower than those of
+    /// the other nodes, a broken link to a leader, a wrong clock and the order to stop. `waiting_for`
+    /// gives the reason.
     CheckReadiness() {
         route: GET "/health/ready",
         query: none,

@@ -85,6 +85,20 @@ fn covers(directory: &Directory, domain: DomainId, account: Option<AccountId>) -
     })
 }
 
+/// Whether `addressee`, the account behind the envelope recipient `written`, has forwarded the message to a
+/// destination. A group expands it instead.
+fn has_forwarded(
+    directory: &Directory,
+    addressee: AccountId,
+    written: Option<&Address>,
+    to: Destination<'_>,
+) -> bool {
+    // An alias with one account can itself name addresses of other customers.
+    let is_on_the_way =
+        to.holder.account.is_some() || written.is_some_and(|address| directory.owns(addressee, address));
+    is_on_the_way && directory.account(addressee).is_some_and(|account| !account.services.group)
+}
+
 /// Collects the reports of one message.
 struct Collector<'a> {
     incoming: &'a Incoming,
@@ -172,8 +186,7 @@ impl<'a> Collector<'a> {
             let address = to.address.cloned().or_else(|| directory.primary_address(account?));
             let Some(address) = address.filter(|_| is_shown || domain == home) else { continue };
             let passer = addressee.filter(|id| to.address.is_some() || Some(*id) != to.holder.account);
-            let is_forwarded =
-                passer.and_then(|id| directory.account(id)).is_some_and(|one| !one.services.group);
+            let is_forwarded = passer.is_some_and(|id| has_forwarded(directory, id, written, to));
             let received = to.holder.account.and_then(|id| self.plan.edits.received_by(id));
             let owners = to.owner.map_or_else(|| self.wanted(), |owner| vec![owner]);
             let Some(report) = self.report(directory, domain, received.filter(|_| !is_shown)) else {
