@@ -20,7 +20,7 @@ pub const METRICS: &[Metric] = &[
         Node,
         "estafette_accepting_mail",
         &[],
-        "1 if the node accepts mail: it waits for no leader, and the store is writable.",
+        "1 if the node accepts mail: the store is writable, and the node is not waiting for a Raft leader.",
     ),
     gauge(
         Node,
