@@ -85,26 +85,15 @@ fn covers(directory: &Directory, domain: DomainId, account: Option<AccountId>) -
     })
 }
 
-/// Whether `addressee`, the account behind the envelope recipient `written`, has forwarded the message to a
-/// destination. A group expands it instead.
-fn has_forwarded(
-    directory: &Directory,
-    addressee: AccountId,
-    written: Option<&Address>,
-    to: Destination<'_>,
-) -> bool {
-    // An alias with one account can itself name addresses of other customers.
-    let is_on_the_way =
-        to.holder.account.is_some() || written.is_some_and(|address| directory.owns(addressee, address));
-    is_on_the_way && directory.account(addressee).is_some_and(|account| !account.services.group)
-}
-
 /// Collects the reports of one message.
 struct Collector<'a> {
     incoming: &'a Incoming,
     plan: &'a Plan,
     /// The account that has the address of each envelope recipient, or is the only one behind it.
     addressees: HashMap<usize, AccountId>,
+    /// Whether the addressee owns the address of an envelope recipient. The answer is kept, because finding
+    /// it expands the whole alias.
+    is_owned: HashMap<usize, bool>,
     reports: BTreeMap<DomainId, Report>,
     /// The domains for which the message is their own.
     senders: Vec<DomainId>,
@@ -169,6 +158,21 @@ impl<'a> Collector<'a> {
         }
     }
 
+    /// Whether `addressee`, the account behind the envelope recipient, has forwarded the message to a
+    /// destination. A group expands it instead.
+    fn has_forwarded(&mut self, directory: &Directory, addressee: AccountId, to: Destination<'_>) -> bool {
+        if directory.account(addressee).is_none_or(|account| account.services.group) {
+            return false;
+        }
+        if to.holder.account.is_some() {
+            return true;
+        }
+        // An alias with one account can itself name addresses of other customers.
+        let Some(owner) = to.owner else { return false };
+        let Some(written) = self.written(owner) else { return false };
+        *self.is_owned.entry(owner).or_insert_with(|| directory.owns(addressee, written))
+    }
+
     /// Adds a destination to the reports that may name it.
     fn add(&mut self, directory: &Directory, to: Destination<'_>) {
         let account = to.holder.account.and_then(|id| directory.account(id));
@@ -186,7 +190,7 @@ impl<'a> Collector<'a> {
             let address = to.address.cloned().or_else(|| directory.primary_address(account?));
             let Some(address) = address.filter(|_| is_shown || domain == home) else { continue };
             let passer = addressee.filter(|id| to.address.is_some() || Some(*id) != to.holder.account);
-            let is_forwarded = passer.is_some_and(|id| has_forwarded(directory, id, written, to));
+            let is_forwarded = passer.is_some_and(|id| self.has_forwarded(directory, id, to));
             let received = to.holder.account.and_then(|id| self.plan.edits.received_by(id));
             let owners = to.owner.map_or_else(|| self.wanted(), |owner| vec![owner]);
             let Some(report) = self.report(directory, domain, received.filter(|_| !is_shown)) else {
@@ -270,6 +274,7 @@ impl Acceptor {
             incoming,
             plan,
             addressees: addressees.iter().copied().collect(),
+            is_owned: HashMap::new(),
             reports: BTreeMap::new(),
             senders: Vec::new(),
             shown: BTreeSet::new(),
